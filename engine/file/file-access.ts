@@ -60,14 +60,6 @@ export function requestFileAccess(given: FileAccess | 'auto'): FileAccess {
   throw new StoreError('STORE_PLATFORM_UNSUPPORTED', message)
 }
 
-/**
- * For a thread that its owner may terminate, before it reports that it is ready. Otherwise its
- * first system call would load koffi, and a termination during that load aborts the process.
- */
-export function loadNativeCalls(): void {
-  if (fileAccess() === 'native') libc()
-}
-
 /** For the log of a process in the portable mode. */
 export function whyPortable(): string {
   if (state[0] === State.REQUESTED) return 'the portable mode was requested for this process'

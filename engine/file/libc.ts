@@ -1,6 +1,7 @@
 /** The C library of Linux. No other file loads koffi, and this one only on demand. */
 import { createRequire } from 'node:module'
 import { getSystemErrorName } from 'node:util'
+import { loadWithinGates } from '../base/load-gate.ts'
 import { isError } from '../base/realms.ts'
 
 type Koffi = typeof import('koffi')
@@ -16,8 +17,12 @@ let bound: ReturnType<typeof bind> | undefined
 
 /** @throws when koffi or its binary is missing, or cannot be loaded */
 export function libc(): ReturnType<typeof bind> {
-  bound ??= bind(createRequire(import.meta.url)('koffi') as Koffi)
+  bound ??= loadWithinGates(load)
   return bound
+}
+
+function load(): ReturnType<typeof bind> {
+  return bind(createRequire(import.meta.url)('koffi') as Koffi)
 }
 
 /** The error of the call that has just failed. Any other call may reset `errno`. */

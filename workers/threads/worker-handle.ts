@@ -65,10 +65,7 @@ export class WorkerHandle {
     this.#isExpectedToEnd = true
   }
 
-  /**
-   * Wait until the thread is ready: terminating it while it loads its native module would abort the
-   * process.
-   */
+  /** Lets the job finish its setup first. */
   async terminate(): Promise<void> {
     this.#isExpectedToEnd = true
     await Promise.race([Promise.allSettled([this.#ready.promise]), this.#ended.promise])

@@ -83,7 +83,6 @@ export class TierThread<Service> {
   async #close(): Promise<void> {
     const running = this.#running
     if (running === undefined) return
-    // Terminating a thread that still loads a native module would abort the process.
     await Promise.allSettled([this.#post(running, { name: 'close', values: [] })])
     const calls = [...this.#calls.values()].map(({ promise }) => promise)
     if ((await within(SETTLE_MS, Promise.allSettled(calls))) === undefined) {

@@ -1,7 +1,6 @@
 /** Entry of the two threads of a tier: one uploads, and one reads history. */
 import { parentPort } from 'node:worker_threads'
 import { describeError, StoreError } from '../../engine/base/errors.ts'
-import { loadNativeCalls } from '../../engine/file/file-access.ts'
 import { nodeFileSystem } from '../../engine/file/node-file-system.ts'
 import { HistoryIndex } from './history-index.ts'
 import type { ObjectStore } from './object-store.ts'
@@ -17,7 +16,6 @@ let open: { readonly objects: ObjectStore; readonly service: Uploader | HistoryI
 function openService(job: TierJob): NonNullable<typeof open> {
   const objects = openObjects(job.config, job.kind === 'upload' ? { retryMs: UPLOAD_RETRY_MS } : {})
   if (job.kind === 'read') return { objects, service: new HistoryIndex(objects, job.history) }
-  loadNativeCalls()
   return { objects, service: new Uploader(objects, nodeFileSystem(), job) }
 }
 
