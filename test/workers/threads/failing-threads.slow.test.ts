@@ -1,9 +1,10 @@
 /** Goal: a failing pool thread rejects its task, and ends neither the pool nor the process. */
-import { writeFileSync } from 'node:fs'
+import { execFileSync } from 'node:child_process'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { expect, test } from 'vitest'
-import { MIB } from '../../../engine/base/units.ts'
+import { GIB, KIB, MIB } from '../../../engine/base/units.ts'
 import { RequestCode } from '../../../net/protocol/request-code.ts'
 import { RemotingClient } from '../../../net/remoting/remoting-client.ts'
 import { TaskThread } from '../../../workers/threads/task-thread.ts'
@@ -61,10 +62,12 @@ test('a thread that could not start without a free descriptor starts later', asy
 test('a broker without address space for the scrub thread keeps running', async () => {
   using folder = temporaryFolder()
   const words = ['broker', '--data', folder.path, '--broker-port', '0']
-  const under = ['bash', '-c', 'ulimit -c 0 -v 8388608; exec "$@"', '-']
   const segments = ['--set', `mappedFileSizeCommitLog=${2 * MIB}`]
-  await using server = new AgenaProcess([...words, ...segments], { under })
-  const { broker = '' } = await server.ready()
+  await using server = new AgenaProcess([...words, ...segments])
+  const { broker = '', pid } = await server.ready()
+  // Under a limit from the start, Node.js 24 reserves less for WebAssembly.
+  const [, usedKib] = /VmSize:\s*(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))!
+  execFileSync('prlimit', [`--pid=${pid}`, '--core=0', `--as=${Number(usedKib) * KIB + 4 * GIB}`])
   await using client = new RemotingClient()
   const request = requestOf(RequestCode.SEND_MESSAGE_V2, sendFields('T'), Buffer.alloc(MIB))
   const send = async () => (await client.invoke(broker, request, 20_000)).code
