@@ -9,6 +9,7 @@ import {
   type Logger,
 } from '../client/index.ts'
 import { credentialsAdvice } from './cluster-options.ts'
+import { tlsAdvice } from './given-tls.ts'
 
 interface Awaited {
   readonly namesrv: string
@@ -55,7 +56,8 @@ export class WaitNotice {
     if (code === 'CLIENT_TOPIC_NOT_FOUND') {
       this.#say(`the topic ${topic}: ${lightAdvice(topic) ?? 'its first message creates it'}`)
     } else if (code === 'CLIENT_NAME_SERVER_UNREACHABLE') {
-      this.#say(`a name server: none responds at ${namesrv}`)
+      const advice = tlsAdvice(error)
+      this.#say(`a name server: none responds at ${namesrv}${advice ? `; ${advice}` : ''}`)
     } else this.#say(`a route to ${topic}: ${describeError(error)}`)
   }
 

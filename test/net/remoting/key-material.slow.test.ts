@@ -11,6 +11,7 @@ import { createRequest, createResponse } from '../../../net/remoting/remoting-co
 import { RemotingServer } from '../../../net/remoting/remoting-server.ts'
 import { loadTls } from '../../../net/remoting/tls/load-tls.ts'
 import type { TlsOptions } from '../../../net/remoting/tls/tls-options.ts'
+import { AgenaProcess } from '../../helpers/agena-process.ts'
 import { callAgena } from '../../helpers/called-agena.ts'
 import { Issuer } from '../../helpers/certificates.ts'
 import { until } from '../../helpers/until.ts'
@@ -148,6 +149,9 @@ test('produce and consume name the variable that a handshake lacks', async () =>
     const { stderr } = await callAgena(words, { env, input: 'order\n' })
     expect(stderr).toContain(advice)
   }
+  const waits = ['consume', '-t', 'Orders', '-n', address, '--wait']
+  await using waiting = new AgenaProcess(waits, { env: trust })
+  await waiting.printed(/^waiting for a name server: .*set AGENA_TLS_SERVER_NAME/m)
 })
 
 test('commands and clients name an unusable file instead of blaming the server', async () => {
