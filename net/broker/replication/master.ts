@@ -84,8 +84,9 @@ export class Master {
     const settings = propertiesToMap(parseJavaProperties(body.toString()))
     this.isAgena = settings.has(OWN_KEY)
     if (settings.get('brokerRole') !== 'SLAVE') return settings
-    const message = `${this.address} is a slave itself: name its master instead`
-    throw new ReplicationError('REPLICATION_REFUSED', message)
+    // A master that an election or a name server has named may not have changed its role yet.
+    const why = this.#config.slaveOf === '' ? 'at present' : 'itself: name its master instead'
+    throw new ReplicationError('REPLICATION_REFUSED', `${this.address} is a slave ${why}`)
   }
 
   /**

@@ -4,7 +4,9 @@ import { existsSync, renameSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { expect, it } from 'vitest'
 import { Broker } from '../../../../net/broker/broker.ts'
+import { Master } from '../../../../net/broker/replication/master.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
+import { RemotingClient } from '../../../../net/remoting/remoting-client.ts'
 import { freeBrokerPort } from '../../../../scripts/java/free-ports.ts'
 import { BrokerPair } from '../../../helpers/broker-pair.ts'
 import { sendFields } from '../../../helpers/running-standalone.ts'
@@ -27,6 +29,11 @@ it('refuses a slave as its master', async () => {
     code: 'REPLICATION_REFUSED',
     message: `${listenAddress} is a slave itself: name its master instead`,
   })
+  // The operator cannot name another master than the elected one.
+  await using client = new RemotingClient()
+  const elected = new Master({ slaveOf: '', haMasterAddress: '' }, client)
+  elected.note({ masterAddr: listenAddress })
+  await expect(elected.settings()).rejects.toThrow(/is a slave at present$/)
 })
 
 it('starts without its master, but not as the slave of another one', async () => {
