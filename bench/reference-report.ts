@@ -48,6 +48,8 @@ export interface KeptResult extends RunResult {
   readonly host: Host
   readonly commit: string
   readonly release: string
+  /** The same events with the release, which the changelog compares. Absent after `--alone`. */
+  readonly ofRelease?: RunResult | undefined
 }
 
 /** A figure is marked as worse above `factor` times the release's, plus `margin`. */

@@ -174,16 +174,20 @@ const plan = { builds: { older, newer }, faultMs: options.quick ? FAULT_MS.quick
 // Clients have their default timeouts, which they exceed if other work takes the cores.
 setPriority(PRIORITY)
 const own = await run({ ...plan, build: newer, events })
-if (kept) {
-  const result: KeptResult = { ...kept, host: describeHost(CACHE), ...own }
+const keep = (ofRelease?: RunResult) => {
+  if (!kept) return
+  const result: KeptResult = { ...kept, host: describeHost(CACHE), ...own, ofRelease }
   writeFileSync(join(packageRoot, REFERENCE_RESULTS), `${JSON.stringify(result)}\n`)
 }
+// The run of the release may fail.
+keep()
 let release: RunResult | undefined
 if (options.release !== undefined && !options.alone) {
   const rollbackLast = events.toSorted(
     (left, right) => +(left === 'rollback') - +(right === 'rollback'),
   )
   release = await run({ ...plan, build: older, events: rollbackLast })
+  keep(release)
   console.log(
     `\nEach cell has ${options.build ?? 'this checkout'} / ${options.release}; ! is worse.`,
   )
