@@ -16,7 +16,6 @@ import { Http2Client, STREAM_ID_MAX } from '../../../net/grpc/http2/http2-client
 import type { Call } from '../../../net/grpc/transport/call.ts'
 import { MemoryBudget } from '../../../net/grpc/transport/memory-budget.ts'
 import { PREFIX_BYTES } from '../../../net/grpc/transport/message-prefix.ts'
-import { ConnectionOutput } from '../../../net/remoting/connection-output.ts'
 import { SharedOutput } from '../../../net/remoting/shared-output.ts'
 import { firstSeed } from '../../helpers/rotation.ts'
 
@@ -60,7 +59,8 @@ async function start(serveFirst?: (socket: Socket) => void) {
   }
   const budget = new MemoryBudget({ requestBytesMax: MIB }, { totalBytes: 0, heapBytes: MIB })
   const log = new LimitedLogger(silentLogger)
-  const links = new Links(cluster, { budget, log, output: new SharedOutput() })
+  const output = new SharedOutput()
+  const links = new Links(cluster, { budget, log, output })
   onTestFinished(() => {
     links.close()
     server.close()
@@ -77,7 +77,7 @@ async function start(serveFirst?: (socket: Socket) => void) {
       ? outcome
       : Buffer.concat(outcome).toString('utf8', PREFIX_BYTES)
   }
-  return { ask, budget, cluster, links, seen, sockets }
+  return { ask, budget, cluster, links, output, seen, sockets }
 }
 
 test('calls of any size and client share one connection, in order', async () => {
@@ -99,10 +99,12 @@ test('calls of any size and client share one connection, in order', async () => 
 })
 
 test('the calls of a tick leave in one write', async () => {
-  const { ask } = await start()
+  const { ask, output } = await start()
+  using open = vi.spyOn(output, 'open')
   await ask('first')
   await new Promise(setImmediate)
-  using flush = vi.spyOn(ConnectionOutput.prototype, 'flush')
+  // Only this link: servers of earlier files in this process may still respond to held requests.
+  using flush = vi.spyOn(open.mock.calls[0]![0], 'flush')
   await Promise.all(Array.from({ length: 64 }, () => ask('next')))
   expect(flush).toHaveBeenCalledOnce()
 })
