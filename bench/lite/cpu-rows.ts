@@ -6,7 +6,7 @@ import { threadsMsOf, warmUpUntilSteady } from '../versus/steady-warm-up.ts'
 import { type Channel, CONSUMER_COUNT, FIFO, LITE } from './calls.ts'
 import { openGrpcCalls } from './grpc-calls.ts'
 import { LiteBroker, openTraffic } from './lite-broker.ts'
-import { createChannel } from './remoting-calls.ts'
+import { createChannel, dispatchAgain } from './remoting-calls.ts'
 import type { Figures } from './results.ts'
 import { type Contender, interleave, note, type Plan } from './rounds.ts'
 import { namesOf, Traffic } from './traffic.ts'
@@ -50,6 +50,12 @@ export async function measureRocketMq(plan: Plan): Promise<Figures> {
   )
   await using _side = { [Symbol.asyncDispose]: () => side.kill() }
   await using traffic = await openTraffic({ address: side.broker }, LITE)
+  // RocketMQ can drop a name's event, as when one pop meets it twice. The message then waits for
+  // the name's next one, and the last ones of a run have none.
+  traffic.onStall = () => {
+    console.error('RocketMQ has stalled, and is asked to dispatch again')
+    return dispatchAgain(side.broker, LITE)
+  }
   const java = { pid: side.brokerPid, names, traffic, processes: side }
   const warmUp = await warmUpJava(java, plan.javaWarmupMs)
   const compiledMs = threadsMsOf(java.pid, 'compilers')

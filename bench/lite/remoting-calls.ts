@@ -49,6 +49,12 @@ export async function createChannel(broker: string, channel: Channel, attributes
   await ask(client, broker, code, {}, Buffer.from(JSON.stringify(group)))
 }
 
+/** Lets the broker look again for the names of a channel's group that have messages. */
+export async function dispatchAgain(broker: string, { group }: Channel): Promise<void> {
+  await using client = new RemotingClient()
+  await ask(client, broker, RequestCode.TRIGGER_LITE_DISPATCH, { group })
+}
+
 export class RemotingCalls implements Calls {
   readonly #broker: string
   readonly #channel: Channel

@@ -9,7 +9,9 @@ const SENDS_IN_FLIGHT = 64
 const WINDOW_COUNT = 512
 /** The names that have subscribers at one time. */
 const WAVE_COUNT = 10_000
-const STALL_MS = 60_000
+const WATCH_MS = 10_000
+/** A run fails after so many looks without an acknowledgement. */
+const STALLED_COUNT_MAX = 6
 const NAME_DIGITS = 10
 
 /** `count` names that are spread evenly over `amongCount` names, from `first` on. */
@@ -33,6 +35,8 @@ export async function sendAll(calls: Calls, names: readonly string[], count: num
 }
 
 export class Traffic implements AsyncDisposable {
+  /** Called while no message is acknowledged, before the run fails. */
+  onStall: (() => Promise<void>) | undefined
   readonly #calls: Calls
   readonly #channel: Channel
   #names: readonly string[] = []
@@ -71,10 +75,15 @@ export class Traffic implements AsyncDisposable {
   async run(messageCount: number): Promise<void> {
     const endCount = this.#sentCount + messageCount
     let seenCount = -1
+    let stalledCount = 0
     const watchdog = setInterval(() => {
-      if (seenCount === this.#ackedCount) this.#fail(new Error('the consumers are stalled'))
+      stalledCount = seenCount === this.#ackedCount ? stalledCount + 1 : 0
       seenCount = this.#ackedCount
-    }, STALL_MS)
+      if (stalledCount === STALLED_COUNT_MAX) {
+        const missingCount = this.#sentCount - this.#ackedCount
+        this.#fail(new Error(`the consumers are stalled; missing messages: ${missingCount}`))
+      } else if (stalledCount > 0) this.onStall?.().catch((error: Error) => this.#fail(error))
+    }, WATCH_MS)
     try {
       const length = SENDS_IN_FLIGHT
       await Promise.all(Array.from({ length }, (_, lane) => this.#produce(lane, endCount)))
