@@ -50,17 +50,21 @@ export async function measureRocketMq(plan: Plan): Promise<Figures> {
   )
   await using _side = { [Symbol.asyncDispose]: () => side.kill() }
   await using traffic = await openTraffic({ address: side.broker }, LITE)
+  let stallCount = 0
   // RocketMQ can drop a name's event, as when one pop meets it twice. The message then waits for
   // the name's next one, and the last ones of a run have none.
   traffic.onStall = () => {
+    stallCount += 1
     console.error('RocketMQ has stalled, and is asked to dispatch again')
     return dispatchAgain(side.broker, LITE)
   }
   const java = { pid: side.brokerPid, names, traffic, processes: side }
   const warmUp = await warmUpJava(java, plan.javaWarmupMs)
+  stallCount = 0
   const compiledMs = threadsMsOf(java.pid, 'compilers')
   const figures = { ...warmUp, ...(await interleave({ lite, java }, plan)) }
   note(figures, 'javaCompilingMs', threadsMsOf(java.pid, 'compilers') - compiledMs)
+  note(figures, 'javaStallCount', stallCount)
   return figures
 }
 
