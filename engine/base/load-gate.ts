@@ -29,7 +29,10 @@ export function withOwnGate<Thread>(start: (gate: LoadGate) => Thread): Thread {
   }
 }
 
-/** Blocks until the loads in progress have ended. No other one begins afterwards. */
+/**
+ * Blocks the calling thread, also an event loop, until the loads in progress have ended. The caller
+ * must then end the threads: the gate holds up their later loads only for `WAIT_MS`.
+ */
 export function closeGate(gate: LoadGate): void {
   let word = Atomics.or(gate, 0, CLOSED) | CLOSED
   while (word !== CLOSED && Atomics.wait(gate, 0, word, WAIT_MS) !== 'timed-out') {
