@@ -68,8 +68,8 @@ export type StoreErrorCode =
    */
   | 'STORE_LOCKED'
   /**
-   * The directory cannot be created, read or written. Check its owner and permissions; under
-   * systemd, also `ReadWritePaths`.
+   * The directory cannot be used, or another program's file is in the way. Check its owner and
+   * permissions; under systemd, also `ReadWritePaths`.
    */
   | 'STORE_DIRECTORY_UNUSABLE'
   /**

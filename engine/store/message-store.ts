@@ -45,6 +45,7 @@ import { markClosed, markOpen, markUnbuilt } from './abort-marker.ts'
 import { checkDataForms } from './data-forms.ts'
 import { saveDurableMark } from './durable-mark.ts'
 import { saveEndMark } from './end-mark.ts'
+import { assertNoFileInTheWay } from './files-in-the-way.ts'
 import { saveLogFolders } from './log-folders.ts'
 import { claimStore, lockStore } from './log-ownership.ts'
 import { resumeTruncation } from './log-truncation.ts'
@@ -138,6 +139,7 @@ export class MessageStore {
     let lock: StoreLocks | undefined
     try {
       checkDataForms(files, layout.root)
+      assertNoFileInTheWay({ files, layout })
       // Create and change nothing before it is certain that the log is there, and is its own.
       lock = claimStore({ files, layout })
       assertLogIsThere({ files, layout })

@@ -20,6 +20,7 @@ import { listSegmentStarts } from '../../engine/log/segment-listing.ts'
 import { DeletedTopics } from '../../engine/queue/deleted-topics.ts'
 import { markOpen } from '../../engine/store/abort-marker.ts'
 import { saveDurableMark } from '../../engine/store/durable-mark.ts'
+import { assertNoFileInTheWay } from '../../engine/store/files-in-the-way.ts'
 import { markLostEnd } from '../../engine/store/lost-end-mark.ts'
 import { hasOldLog } from '../../engine/store/new-log.ts'
 import { saveQueueEnds } from '../../engine/store/queue-ends.ts'
@@ -79,6 +80,7 @@ export interface RestoredRange {
 export async function restoreStore(restore: Restore): Promise<RestoredRange> {
   const { objects, manifest, layout, detachedFrom } = restore
   const files = nodeFileSystem()
+  assertNoFileInTheWay({ files, layout }, 'broker')
   makeDurableDirectory(files, layout.work)
   const lock = takeStoreLock(files, layout.lock)
   try {

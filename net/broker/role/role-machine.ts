@@ -29,6 +29,7 @@ import { storeLayout } from '../../../engine/file/store-layout.ts'
 import { storeDisk } from '../../../engine/file/store-writes.ts'
 import { isDiskFailure, withStoreCode } from '../../../engine/file/system-failure.ts'
 import { checkDataForms } from '../../../engine/store/data-forms.ts'
+import { assertNoFileInTheWay } from '../../../engine/store/files-in-the-way.ts'
 import { assertReadable } from '../../../engine/store/found-store.ts'
 import type { ClosedStore } from '../../../engine/store/replaced-log.ts'
 import { takeOverLightQueues } from '../../../workers/streams/light-takeover.ts'
@@ -109,6 +110,8 @@ export class RoleMachine<T extends Instance> {
     const { files } = this.#closedStore
     // Some files of the store are read before it opens.
     assertReadable(files, storeDirectory)
+    const layout = storeLayout(storeDirectory, this.#config.store)
+    assertNoFileInTheWay({ files, layout }, 'broker')
     if (this.#config.enableLmq) await takeOverLightQueues(this.#closedStore)
     // These two also write some, and a controller may elect a member that has joined.
     if (enableControllerMode || slaveOf !== '') checkDataForms(files, storeDirectory)
