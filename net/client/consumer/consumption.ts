@@ -126,6 +126,11 @@ export class Consumption implements MessageTarget {
     return waiters && new Promise((resolve) => waiters.push(resolve))
   }
 
+  /** See {@link Dispatcher.truncate}. */
+  truncate(source: ConsumeSource, queueOffset: number): void {
+    this.#dispatcher.truncate(source, queueOffset)
+  }
+
   /** Starts no more calls. Resolves when calls and send-backs have ended, or after `timeoutMs`. */
   async end(timeoutMs: number): Promise<void> {
     this.#isEnding = true
@@ -199,6 +204,7 @@ export class Consumption implements MessageTarget {
     }
     this.#calls.push(call)
     this.#slots.begin()
+    lane.source.onCall?.(call.messages, call.startedMs)
     calls.start(call)
     // The listener has used time before its first `await`, and the next call starts at once.
     if (call.index >= 0 && this.#slots.count < this.#concurrency) this.#nowMs = performance.now()
@@ -317,7 +323,9 @@ export class Consumption implements MessageTarget {
     if (retried.length > 0) {
       lane.waiting.prepend(retried)
       const wantedMs = context.suspendMs < 0 ? config.suspendMs : context.suspendMs
-      this.#suspend(lane, Math.min(Math.max(wantedMs, SUSPEND_MS_MIN), SUSPEND_MS_MAX))
+      const pauseMs = Math.min(Math.max(wantedMs, SUSPEND_MS_MIN), SUSPEND_MS_MAX)
+      this.#suspend(lane, pauseMs)
+      lane.source.onFailure?.(retried, pauseMs)
     } else if (lane.waiting.size === 0 && lane.uncommitted.length > 0 && !processQueue.overdraw()) {
       const held = `${lane.uncommitted.length} messages of ${lane.queueKey} wait for a commit`
       const remedy = 'commit earlier, or raise queueCountMax and totalCountMax'

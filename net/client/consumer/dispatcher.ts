@@ -14,6 +14,10 @@ export interface ConsumeSource {
   /** Removes consumed messages from `processQueue`, and advances the offset to commit. `nowMs` is
    *  by `performance.now`, and saves a reading of the clock. */
   readonly complete: (messages: readonly PulledMessage[], nowMs?: number) => void
+  /** The listener gets these messages. `nowMs` is by `performance.now`. */
+  onCall?(messages: readonly PulledMessage[], nowMs: number): void
+  /** An orderly call has failed, and is repeated with these messages after `pauseMs`. */
+  onFailure?(messages: readonly PulledMessage[], pauseMs: number): void
 }
 
 /** Takes the messages of sources. */
@@ -107,6 +111,16 @@ export class Dispatcher implements MessageTarget {
       while (lane.waiting.size > 0) lane.waiting.shift()
     }
     this.#lanes.delete(source)
+  }
+
+  /** Delivers no message of a source from this offset on. */
+  truncate(source: ConsumeSource, queueOffset: number): void {
+    for (const { waiting } of this.#lanes.get(source)?.values() ?? []) {
+      for (let count = waiting.size; count > 0; count -= 1) {
+        const pulled = waiting.shift()!
+        if (pulled.queueOffset < queueOffset) waiting.push(pulled)
+      }
+    }
   }
 
   /** The lane whose turn is next; undefined when no message can be delivered. */

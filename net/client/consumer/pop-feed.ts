@@ -32,6 +32,8 @@ export class PopFeed {
   /** Totals of its messages that the consumer holds. */
   heldCount = 0
   heldBytes = 0
+  /** Those of them that are in the listener, or could be. */
+  dueCount = 0
   /** Ends after the last pop, and the release of its messages if the feed is stopped. */
   lastPop: Promise<unknown> | undefined
   readonly #options: PopFeedOptions

@@ -1,4 +1,4 @@
-import type { MessageQueue } from '../message/message-queue.ts'
+import { type MessageQueue, queueKey } from '../message/message-queue.ts'
 import type { PulledMessage } from '../message/pulled-messages.ts'
 import type { PoppedMessage } from '../pop/pop-source.ts'
 import type { ConsumeSource } from './dispatcher.ts'
@@ -12,26 +12,44 @@ const NO_LIMITS: QueueLimits = {
   spanMax: Number.MAX_SAFE_INTEGER,
 }
 
+export interface BatchOwner {
+  readonly isOrderly: boolean
+  /** Has to acknowledge the messages. */
+  readonly onConsumed: (batch: PoppedBatch, messages: readonly PoppedMessage[]) => void
+  readonly onFailure: (batch: PoppedBatch) => void
+}
+
+/** The first messages of an orderly batch, from their first call until they are consumed. */
+interface Head {
+  readonly messages: readonly PulledMessage[]
+  /** By `performance.now()`. */
+  readonly calledMs: number
+  readonly hasFailed: boolean
+  /** Given between a failure and the next call. */
+  readonly pauseMs?: number
+}
+
 /** The messages of one queue and one pop, until the listener has consumed them. */
 export class PoppedBatch implements ConsumeSource {
   readonly queue: MessageQueue
+  readonly key: string
   readonly feed: PopFeed
   readonly processQueue: ProcessQueue
   readonly hasOneTopic = true
   /** Messages that this consumer keeps invisible, by their offset. */
   readonly #held = new Map<number, PoppedMessage>()
-  readonly #onConsumed: (batch: PoppedBatch, messages: readonly PoppedMessage[]) => void
+  readonly #owner: BatchOwner
+  #head: Head | undefined
+  /** Its part of the feed's `dueCount`. */
+  #dueCount = 0
 
-  /** `messages` have rising offsets, and `onConsumed` has to acknowledge them. */
-  constructor(
-    feed: PopFeed,
-    messages: readonly PoppedMessage[],
-    onConsumed: (batch: PoppedBatch, messages: readonly PoppedMessage[]) => void,
-  ) {
+  /** `messages` have rising offsets. */
+  constructor(feed: PopFeed, messages: readonly PoppedMessage[], owner: BatchOwner) {
     const { message, queueOffset } = messages[0]!.pulled
     this.queue = message.queue
     this.feed = feed
-    this.#onConsumed = onConsumed
+    this.key = queueKey(message.queue)
+    this.#owner = owner
     this.processQueue = new ProcessQueue(queueOffset, () => NO_LIMITS)
     const all = messages.map(({ pulled }) => pulled)
     this.processQueue.put(all, queueOffset)
@@ -40,6 +58,7 @@ export class PoppedBatch implements ConsumeSource {
       feed.heldCount += 1
       feed.heldBytes += popped.pulled.memoryBytes
     }
+    this.#recount()
   }
 
   get held(): readonly PoppedMessage[] {
@@ -48,6 +67,34 @@ export class PoppedBatch implements ConsumeSource {
 
   get isEmpty(): boolean {
     return this.#held.size === 0
+  }
+
+  /** The messages that wait behind those of the last orderly call. */
+  get uncalled(): readonly PulledMessage[] {
+    const lastOffset = this.#head?.messages.at(-1)?.queueOffset ?? -1
+    return this.held.map(({ pulled }) => pulled).filter((one) => one.queueOffset > lastOffset)
+  }
+
+  /** Given while it waits for another call after a failure, in milliseconds. */
+  get pauseMs(): number | undefined {
+    return this.#head?.pauseMs
+  }
+
+  /** Whether its orderly call has failed, or has lasted since this time. */
+  isStuck(sinceMs: number): boolean {
+    return this.#head !== undefined && (this.#head.hasFailed || this.#head.calledMs <= sinceMs)
+  }
+
+  onCall(messages: readonly PulledMessage[], calledMs: number): void {
+    if (!this.#owner.isOrderly) return
+    this.#head = { messages, calledMs, hasFailed: this.#head?.hasFailed ?? false }
+    this.#recount()
+  }
+
+  onFailure(messages: readonly PulledMessage[], pauseMs: number): void {
+    this.#head = { messages, calledMs: 0, hasFailed: true, pauseMs }
+    this.#recount()
+    this.#owner.onFailure(this)
   }
 
   /** The held message of which `pulled` is a delivery; undefined when it is of another batch. */
@@ -59,7 +106,8 @@ export class PoppedBatch implements ConsumeSource {
 
   readonly complete = (messages: readonly PulledMessage[]): void => {
     this.processQueue.remove(messages)
-    this.#onConsumed(this, this.take(messages))
+    this.#head = undefined
+    this.#owner.onConsumed(this, this.take(messages))
   }
 
   /** Holds these messages no more. Returns those that were held. */
@@ -70,7 +118,20 @@ export class PoppedBatch implements ConsumeSource {
       this.feed.heldCount -= 1
       this.feed.heldBytes -= pulled.memoryBytes
     }
-    this.feed.wake()
+    this.#recount()
     return taken
+  }
+
+  /**
+   * Tells the feed how many messages keep the listener busy. Those behind an orderly call cannot,
+   * and a failed call waits most of the time.
+   */
+  #recount(): void {
+    const head = this.#head
+    const callable = head === undefined ? this.#held.size : head.messages.length
+    const dueCount = head?.hasFailed ? 0 : Math.min(callable, this.#held.size)
+    this.feed.dueCount += dueCount - this.#dueCount
+    this.#dueCount = dueCount
+    this.feed.wake()
   }
 }

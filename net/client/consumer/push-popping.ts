@@ -1,3 +1,4 @@
+import { performance } from '../../../engine/base/real-timers.ts'
 import { POP_MESSAGE_COUNT_MAX } from '../../protocol/pop/pop-headers.ts'
 import { invalidOption } from '../instance/option-merge.ts'
 import { PeriodicTask } from '../instance/periodic-task.ts'
@@ -10,7 +11,7 @@ import type { Consumption } from './consumption.ts'
 import type { GroupMember } from './group-member.ts'
 import { popContextOf } from './pop-context.ts'
 import { PopFeed } from './pop-feed.ts'
-import { PoppedBatch } from './popped-batch.ts'
+import { type BatchOwner, PoppedBatch } from './popped-batch.ts'
 import type { QueueLimits } from './process-queue.ts'
 import {
   type MessageListener,
@@ -28,6 +29,12 @@ const FIRST_DELAY_LEVEL = 3
 const TO_DEAD_LETTERS = -1
 /** Number of checks for messages to renew during one invisible time. */
 const RENEWAL_CHECKS = 8
+/** An orderly queue is stuck when a call for it has failed, or has lasted this many milliseconds. */
+const STUCK_MS = 1_000
+/** The part of a feed's limits that stuck queues keep when these are reached. */
+const STUCK_SHARE = 0.5
+/** Least pause of a failing queue that the consumer has no room for, in milliseconds. */
+const EVICTION_MS_MIN = 10_000
 
 /**
  * The POP mode of a push consumer: pops from every broker of its topics, keeps the messages
@@ -42,11 +49,14 @@ export class PushPopping {
   readonly #context: PopContext
   readonly #feeds = new Set<PopFeed>()
   readonly #batches = new Set<PoppedBatch>()
+  /** The same by `queueKey`, if they are orderly: such a queue has one batch in flight. */
+  readonly #ordered = new Map<string, PoppedBatch>()
+  readonly #owner: BatchOwner
   /** Requests that a close waits for. */
   readonly #requests = new WorkInProgress()
   /** Stopped feeds whose pop may still bring messages. */
   readonly #stopping = new Set<PopFeed>()
-  readonly #renewalTask: PeriodicTask
+  readonly #tasks: PeriodicTask[]
   #isStopped = false
 
   /** @param limits those of each feed */
@@ -62,12 +72,21 @@ export class PushPopping {
     this.#limits = limits
     this.#context = popContextOf(member, config, config.invisibleMs)
     if (member.lite !== undefined) member.lite.onRemoved = () => this.#revokeUnwanted()
-    this.#renewalTask = new PeriodicTask({
-      name: 'renewal of popped messages',
-      intervalMs: config.invisibleMs / RENEWAL_CHECKS,
-      log: member.instance.log,
-      run: async () => this.#renew(),
-    })
+    const { isOrderly } = this.#context
+    this.#owner = {
+      isOrderly,
+      onConsumed: (batch, messages) => this.#acknowledge(batch, messages),
+      onFailure: ({ feed }) => this.#makeRoom(feed),
+    }
+    const every = (intervalMs: number, name: string, run: () => void) =>
+      new PeriodicTask({ name, intervalMs, log: member.instance.log, run: async () => run() })
+    const renewalMs = config.invisibleMs / RENEWAL_CHECKS
+    this.#tasks = [every(renewalMs, 'renewal of popped messages', () => this.#renew())]
+    if (!isOrderly) return
+    const makeRoom = () => {
+      for (const feed of this.#feeds) this.#makeRoom(feed)
+    }
+    this.#tasks.push(every(STUCK_MS, 'release of stuck messages', makeRoom))
   }
 
   get feedCount(): number {
@@ -87,7 +106,7 @@ export class PushPopping {
 
   /** Whether the consumer still has the batch of an orderly queue. Drops one that has expired. */
   keeps(queue: MessageQueue): boolean {
-    const batch = this.#batchOf(queue)
+    const batch = this.#ordered.get(queueKey(queue))
     if (batch === undefined) return false
     if (!isExpired(batch)) return true
     this.#drop(batch)
@@ -125,7 +144,7 @@ export class PushPopping {
   /** Releases the messages that are not consumed, and waits at most `timeoutMs` for brokers. */
   async end(timeoutMs: number): Promise<void> {
     this.stop()
-    await this.#renewalTask.stop()
+    await Promise.all(this.#tasks.map((task) => task.stop()))
     for (const batch of this.#batches) this.#drop(batch)
     await settledWithin([this.#requests.ended()], timeoutMs)
   }
@@ -162,23 +181,61 @@ export class PushPopping {
   }
 
   /** Takes little more than the listener can use, because other members may be idle. */
-  #hasRoom({ heldCount }: PopFeed): boolean {
+  #hasRoom({ dueCount, heldCount }: PopFeed): boolean {
     const { batchSizeMax, consumeConcurrency, pullCountMax } = this.#config
     const usable = consumeConcurrency * batchSizeMax + pullCountMax
-    return heldCount < Math.min(usable, this.#limits().countMax)
+    return dueCount < usable && heldCount < this.#limits().countMax
+  }
+
+  /**
+   * Keeps stuck orderly queues from filling a feed. First the messages behind the stuck ones go back
+   * to the broker, where the queue stays locked. If that is not enough, the failed ones follow.
+   */
+  #makeRoom(feed: PopFeed): void {
+    const { bytesMax, countMax } = this.#limits()
+    if (feed.heldCount < countMax && feed.heldBytes < bytesMax) return
+    const sinceMs = performance.now() - STUCK_MS
+    const stuck = [...this.#batches].filter((one) => one.feed === feed && one.isStuck(sinceMs))
+    const held = stuck.flatMap((batch) => batch.held)
+    const otherCount = feed.heldCount - held.length
+    const otherBytes = held.reduce((rest, { pulled }) => rest - pulled.memoryBytes, feed.heldBytes)
+    const isCrowded = () =>
+      feed.heldCount - otherCount > STUCK_SHARE * countMax ||
+      feed.heldBytes - otherBytes > STUCK_SHARE * bytesMax
+    for (const batch of stuck) if (isCrowded()) this.#releaseUncalled(batch)
+    // The others keep their exact pauses and counts of attempts.
+    for (const batch of stuck.reverse()) if (isCrowded()) this.#evictIfPaused(batch)
+  }
+
+  #releaseUncalled(batch: PoppedBatch): void {
+    const { uncalled } = batch
+    if (uncalled.length === 0) return
+    this.#consumption.truncate(batch, uncalled[0]!.queueOffset)
+    void this.#track(batch.feed.source.release(batch.take(uncalled)))
+  }
+
+  #evictIfPaused(batch: PoppedBatch): void {
+    if (batch.pauseMs === undefined) return
+    const change = { invisibleMs: Math.max(batch.pauseMs, EVICTION_MS_MIN) }
+    for (const { receipt } of this.#forget(batch)) {
+      void this.#track(batch.feed.source.settle('release', receipt.change(change)))
+    }
   }
 
   #add(feed: PopFeed, messages: readonly PoppedMessage[]): void {
-    const batch = new PoppedBatch(feed, messages, this.#acknowledge)
-    // An orderly queue has one batch in flight. After a failover, a second one may repeat it.
-    const repeated = this.#context.isOrderly ? this.#batchOf(batch.queue) : undefined
-    if (repeated !== undefined) this.#forget(repeated)
+    const batch = new PoppedBatch(feed, messages, this.#owner)
+    if (this.#context.isOrderly) {
+      // After a failover, a second batch may repeat the one in flight.
+      const repeated = this.#ordered.get(batch.key)
+      if (repeated !== undefined) this.#forget(repeated)
+      this.#ordered.set(batch.key, batch)
+    }
     this.#batches.add(batch)
     const all = messages.map(({ pulled }) => pulled)
     this.#consumption.add(batch, all)
   }
 
-  readonly #acknowledge = (batch: PoppedBatch, messages: readonly PoppedMessage[]): void => {
+  #acknowledge(batch: PoppedBatch, messages: readonly PoppedMessage[]): void {
     const { source } = batch.feed
     for (const { receipt } of messages) void this.#track(source.settle('ack', receipt.ack()))
     if (batch.isEmpty) this.#forget(batch)
@@ -193,11 +250,6 @@ export class PushPopping {
         void batch.feed.source.settle('renewal', receipt.change({ invisibleMs }))
       }
     }
-  }
-
-  #batchOf(queue: MessageQueue): PoppedBatch | undefined {
-    const key = queueKey(queue)
-    return [...this.#batches].find((batch) => queueKey(batch.queue) === key)
   }
 
   #revokeUnwanted(): void {
@@ -220,6 +272,7 @@ export class PushPopping {
   /** Returns the messages that were still held. Their results do not count. */
   #forget(batch: PoppedBatch): readonly PoppedMessage[] {
     this.#batches.delete(batch)
+    if (this.#ordered.get(batch.key) === batch) this.#ordered.delete(batch.key)
     batch.processQueue.drop()
     void this.#consumption.finish(batch)
     return batch.take(batch.held.map(({ pulled }) => pulled))

@@ -13,7 +13,7 @@ import { newName } from '../../helpers/running-standalone.ts'
 import { until } from '../../helpers/until.ts'
 
 export const SOON = { timeout: 60_000 }
-const OPTIONS = { timeout: 120_000 }
+export const OPTIONS = { timeout: 120_000 }
 
 export interface LitePlace {
   readonly nameServer: string

@@ -1,6 +1,11 @@
 /** Goal: the client, the commands and the console handle the lite topics of several brokers. */
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { SimpleConsumer, type SimpleConsumerOptions } from '../../../net/client/index.ts'
+import { deferred } from '../../../engine/base/deferred.ts'
+import {
+  PushConsumer,
+  SimpleConsumer,
+  type SimpleConsumerOptions,
+} from '../../../net/client/index.ts'
 import type { LiteTopics } from '../../../net/console/topic-answers.ts'
 import { RequestCode } from '../../../net/protocol/request-code.ts'
 import { AgenaProcess } from '../../helpers/agena-process.ts'
@@ -8,7 +13,14 @@ import { BrokerPair } from '../../helpers/broker-pair.ts'
 import { RunningStandalone } from '../../helpers/running-standalone.ts'
 import { SecuredBroker } from '../../helpers/secured-broker.ts'
 import { LiveView } from '../console/live-view.ts'
-import { consume, type LitePlace, openChats, SOON, testLiteClients } from './lite-scenarios.ts'
+import {
+  consume,
+  type LitePlace,
+  OPTIONS,
+  openChats,
+  SOON,
+  testLiteClients,
+} from './lite-scenarios.ts'
 
 let running: RunningStandalone
 let other: BrokerPair
@@ -28,6 +40,49 @@ afterAll(async () => {
 })
 
 testLiteClients(() => place)
+
+test.each([
+  { kind: 'slow', count: 4, limits: {} },
+  { kind: 'failing', count: 4, limits: {} },
+  { kind: 'slow', count: 8, limits: { queueCountMax: 40 } },
+  { kind: 'slow', count: 8, limits: { queueBytesMax: 60_000 } },
+  { kind: 'failing', count: 30, limits: { queueCountMax: 10 } },
+])('$count $kind names hold up no other, with $limits', OPTIONS, async (row) => {
+  const { count, kind, limits } = row
+  await using chats = await openChats(place, ',+lite.sub.wildcard=true')
+  const names = Array.from({ length: count }, (_, at) => `stuck${at}`)
+  const bodiesOf = (name: string) => Array.from({ length: 33 }, (_, at) => `${name}:${at}`)
+  await Promise.all(names.map((name) => chats.send(...bodiesOf(name))))
+  const called = new Set<string>()
+  const consumed: string[] = []
+  const recovery = deferred<void>()
+  let isStuck = true
+  await using _consumer = await PushConsumer.start({
+    ...chats.options,
+    ...limits,
+    suspendMs: 50,
+    onMessage: async ([message]) => {
+      const name = message!.liteTopic!
+      called.add(name)
+      if (name !== 'new' && isStuck && kind === 'failing') return 'later'
+      if (name !== 'new') await recovery.promise
+      consumed.push(String(message!.body))
+      return 'success'
+    },
+  })
+  try {
+    await expect.poll(() => called.size, SOON).toBe(count)
+    await chats.send('new:0')
+    await expect.poll(() => consumed, SOON).toEqual(['new:0'])
+  } finally {
+    isStuck = false
+    recovery.resolve()
+  }
+  await expect.poll(() => consumed.length, SOON).toBe(33 * count + 1)
+  for (const name of names) {
+    expect(consumed.filter((body) => body.startsWith(`${name}:`))).toEqual(bodiesOf(name))
+  }
+})
 
 test('bad names and options are rejected with their codes', async () => {
   await using chats = await openChats(place, ',+lite.sub.client.quota=1')
