@@ -281,6 +281,7 @@ export class BrokerInstance extends Lifecycle implements Instance {
       get backlogBytes() {
         return parts()?.backlogBytes ?? 0
       },
+      sendProgress: () => parts()?.master?.slaves.sendProgress(),
     }
   }
 

@@ -56,8 +56,10 @@ const RECENT_MARK_MS = 100
 const JOIN_MS_MAX = 30_000
 /** Longest wait until another broker has taken over. */
 const HAND_OVER_MS_MAX = 2_000
-/** Longest wait until slaves have the last messages of a master that stops. */
+/** Longest wait until slaves have the last messages and progress of a master that stops. */
 const SETTLE_MS_MAX = 300
+/** After this time, the best candidate is not waited for if another one has the progress. */
+const BEST_CANDIDATE_MS_MAX = 50
 const SETTLE_POLL_MS = 5
 /** A master with a hanging disk must still get a successor. */
 const SAVE_SET_MS_MAX = 500
@@ -72,6 +74,8 @@ export interface MemberLog {
   readonly backlogBytes?: number
   /** @internal Whether its store could take the messages of a master. */
   readonly canWrite?: boolean
+  /** @internal See `Slaves.sendProgress`. */
+  readonly sendProgress?: () => ((slaveId: number) => boolean) | undefined
 }
 
 export class GroupMember extends Lifecycle implements ElectedGroup {
@@ -174,6 +178,14 @@ export class GroupMember extends Lifecycle implements ElectedGroup {
   /** Whether this broker leads and takes messages. */
   get isTakingMessages(): boolean {
     return isMaster(this.#view) && !this.#isLeaving
+  }
+
+  /**
+   * @internal Whether the next master would learn of a delivery or an acknowledgement. One that
+   * cannot write may try to hand over for long, and its consumers go on meanwhile.
+   */
+  get isTakingProgress(): boolean {
+    return isMaster(this.#view) && !(this.#isLeaving && this.isStopping)
   }
 
   get masterAddress(): string {
@@ -292,8 +304,7 @@ export class GroupMember extends Lifecycle implements ElectedGroup {
     const others = slaves.filter((id) => id !== this.id && this.#view.set.includes(id))
     if (!isMaster(this.#view) || others.length === 0) return
     try {
-      await this.#settleLogs()
-      await this.#electOneOf(others)
+      await this.#electOneOf(await this.#settle(others))
     } finally {
       this.#isLeaving = false
     }
@@ -314,13 +325,24 @@ export class GroupMember extends Lifecycle implements ElectedGroup {
 
   /**
    * Takes no more messages, and waits until the slaves have all of them. Otherwise a slave with a
-   * longer log than the successor's would have to cut it before it could follow.
+   * longer log than the successor's would have to cut it before it could follow. The progress of
+   * consumers has to reach only the successor.
+   * @returns the candidates, first those that have the progress
    */
-  async #settleLogs(): Promise<void> {
+  async #settle(candidates: readonly number[]): Promise<number[]> {
     this.#isLeaving = true
-    const end = performance.now() + SETTLE_MS_MAX
-    do await sleep(SETTLE_POLL_MS)
-    while (performance.now() < end && this.#isAhead)
+    const hasProgress = this.log?.sendProgress?.() ?? (() => true)
+    const startMs = performance.now()
+    for (;;) {
+      await sleep(SETTLE_POLL_MS)
+      const waitedMs = performance.now() - startMs
+      const ready = candidates.filter(hasProgress)
+      const hasSuccessor =
+        waitedMs < BEST_CANDIDATE_MS_MAX ? ready[0] === candidates[0] : ready.length > 0
+      if ((hasSuccessor && !this.#isAhead) || waitedMs >= SETTLE_MS_MAX) {
+        return [...new Set([...ready, ...candidates])]
+      }
+    }
   }
 
   /** Whether slaves may lack messages of this master. */

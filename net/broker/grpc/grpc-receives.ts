@@ -164,7 +164,7 @@ export class GrpcReceives {
     caller.authorize(code, this.#last.needs)
     const pops = this.#parts.pops()
     // Clients repeat the call, and the next master knows their receipts.
-    if (pops === undefined && this.#parts.member !== undefined) throw notLeading()
+    if (pops?.isLeading !== true && this.#parts.member !== undefined) throw notLeading()
     return pops
   }
 

@@ -39,6 +39,7 @@ type AckHeader = Pick<
 export function ackRoutes(parts: AckRouteParts): Capability {
   let scanner: AckScanner | undefined
   const hot: HotHandler = (frame, connection) => {
+    if (!parts.pops.isLeading) return HotOutcome.DECLINED
     scanner ??= new AckScanner()
     // Whatever acknowledges nothing is decoded, and gets its response from `ack`.
     if (!scanner.scan(frame) || !parts.pops.ack(handleOf(scanner, scanner.popTimeMs))) {

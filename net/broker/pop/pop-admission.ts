@@ -8,7 +8,7 @@ import { ResponseCode } from '../../protocol/response-code.ts'
 import type { SubscriptionGroupConfig } from '../../protocol/subscription-group.ts'
 import { RETRY_PREFIX } from '../../protocol/system-topics.ts'
 import { BrokerError } from '../base/broker-error.ts'
-import { DEPOSED, type Durability } from '../base/durability.ts'
+import { DEPOSED } from '../base/durability.ts'
 import { ExpressionFilters } from '../filter/expression-filters.ts'
 import { type ConsumableParts, checkConsumable, checkNotForbidden } from '../pull/consumable.ts'
 import { separatesRetries } from '../subscriptions/pop-retry-topic.ts'
@@ -32,7 +32,8 @@ const RETRY_KINDS = [RetryKind.V1, RetryKind.V2]
 export interface PopAdmissionParts extends ConsumableParts {
   readonly store: Pick<ThreadedStore, 'isLight' | 'maxQueueOffset'>
   readonly deletions: Pick<TopicDeletions, 'isPending'>
-  readonly durability: Pick<Durability, 'isDeposed'>
+  /** The group, if a controller elects its master. */
+  readonly member?: { readonly isTakingProgress: boolean } | undefined
 }
 
 /** A queue to read, and the messages in it that the request wants. */
@@ -91,6 +92,16 @@ export class PopAdmission {
     return this.#filterOf(selection)
   }
 
+  /** False once the next master would miss a change. Clients repeat their request there. */
+  get isLeading(): boolean {
+    return this.#parts.member?.isTakingProgress !== false
+  }
+
+  /** @throws {BrokerError} SERVICE_NOT_AVAILABLE unless it {@link isLeading} */
+  checkLeading(): void {
+    if (!this.isLeading) throw new BrokerError(DEPOSED.code, DEPOSED.remark)
+  }
+
   #filterOf({ filter }: PopSelection): MessageFilter | undefined {
     const { enablePropertyFilter } = this.#parts.config
     return filter && this.#filters.get(filter.type, filter.expression, enablePropertyFilter)
@@ -128,9 +139,9 @@ export class PopAdmission {
   }
 
   #check(selection: PopSelection): { group: SubscriptionGroupConfig; topic: Topic } {
-    const { deletions, durability, groups } = this.#parts
+    const { deletions, groups } = this.#parts
     const { group, topic, queueId, attemptId = '' } = selection
-    if (durability.isDeposed) throw new BrokerError(DEPOSED.code, DEPOSED.remark)
+    this.checkLeading()
     const found = checkConsumable(this.#parts, { group, topic, queueId: Math.max(0, queueId) })
     checkNotForbidden(groups, group, topic)
     if (deletions.isPending(topic)) {

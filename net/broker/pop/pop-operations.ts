@@ -9,6 +9,9 @@ import type { Peer } from '../../remoting/peer.ts'
 import type { Line, Poll } from '../polling/poll.ts'
 
 export interface PopOperations {
+  /** False from a handover on. Changes of deliveries then fail with SERVICE_NOT_AVAILABLE. */
+  readonly isLeading: boolean
+
   /**
    * Takes messages and makes them invisible to the group. Without any, it waits up to `waitMs` and
    * then resolves with none. It never throws: the receiver is rejected with TOPIC_NOT_EXIST,

@@ -160,7 +160,12 @@ export class PopService implements PopOperations, Capability {
     this.#broadcasts.join(group, topics, clientId, isElsewhere)
   }
 
+  get isLeading(): boolean {
+    return this.#admission.isLeading
+  }
+
   ack(handle: PopHandle): boolean {
+    this.#admission.checkLeading()
     const queue = this.#parts.queues.find(handle)
     if (queue?.end(handle) !== true) return false
     queue.outcomes.noteAck(handle)
@@ -182,6 +187,7 @@ export class PopService implements PopOperations, Capability {
 
   changeInvisibleTime(handle: PopHandle, change: InvisibleTimeChange): number | undefined {
     checkInvisibleTime(change.invisibleMs)
+    this.#admission.checkLeading()
     const dueMs = this.#parts.queues.clock() + change.invisibleMs
     const queue = this.#parts.queues.find(handle)
     if (queue?.hide(handle, dueMs, change) !== true) return undefined
@@ -197,6 +203,7 @@ export class PopService implements PopOperations, Capability {
 
   async deadLetter(handle: PopHandle): Promise<boolean> {
     if (this.#isClosed) throw closing()
+    this.#admission.checkLeading()
     const queue = this.#parts.queues.find(handle)
     return queue !== undefined && (await this.#redelivery.deadLetter(queue, handle))
   }

@@ -103,6 +103,17 @@ export class Slaves implements Capability, Replicas, Copies {
     return this.#copies.confirmedDecision(this)
   }
 
+  /**
+   * Sends the progress so far to the slaves at once.
+   * @returns tells whether a slave has it. One that only polls cannot be waited for.
+   */
+  sendProgress(): (slaveId: number) => boolean {
+    const { decisions } = this.#parts
+    decisions.advance()
+    const { latest } = decisions
+    return (slaveId) => (this.tableReplicas.get(slaveId)?.decision ?? latest) >= latest
+  }
+
   get tableReplicas(): ReadonlyMap<number, TableReplica> {
     return this.#tables.replicas
   }

@@ -6,6 +6,7 @@ import { SlaveFeed } from '../../../../net/broker/replication/slave-feed.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { ResponseCode } from '../../../../net/protocol/response-code.ts'
 import { BrokerGroup } from '../../../helpers/broker-group.ts'
+import { ackFields, popFields, poppedIn } from '../../../helpers/pop-requests.ts'
 import { pullFields, sendFields } from '../../../helpers/running-standalone.ts'
 import { until } from '../../../helpers/until.ts'
 
@@ -63,6 +64,36 @@ it('hands over before a planned stop', async () => {
   const second = group.master
   await until(async () => (await send(group, second, 'b')) === 0)
   await until(async () => (await read(group, second)).length >= 2)
+})
+
+it.each([
+  { state: 'all slaves', killedCount: 0 },
+  { state: 'a dead slave', killedCount: 1 },
+])('hands over every acknowledgement that succeeded, with $state', async ({ killedCount }) => {
+  await using group = await BrokerGroup.start()
+  const first = group.master
+  const pop = async (name: string) =>
+    poppedIn(await group.ask(name, RequestCode.POP_MESSAGE, popFields('T', 'G')), 'T', 'G')
+  for (let at = 0; at < 32; at += 1) expect(await send(group, first, `${at}`)).toBe(0)
+  await until(async () => (await read(group, first)).length === 32)
+  const popped = await pop(first)
+  expect(popped).toHaveLength(32)
+  for (const name of group.slaves.slice(0, killedCount)) await group.kill(name)
+  const ack = async (at: number) =>
+    (await group.ask(first, RequestCode.ACK_MESSAGE, ackFields(popped[at]!))).code
+  for (let at = 0; at < 16; at += 1) expect(await ack(at)).toBe(0)
+  const stopped = group.stop(first)
+  const late = await ack(16)
+  await stopped
+  expect([0, ResponseCode.SERVICE_NOT_AVAILABLE]).toContain(late)
+  await until(() => group.leaders.length === 1)
+  const inFlight: string[] = []
+  for (const one of popped) {
+    const fields = ackFields(one, { invisibleTime: 60_000 })
+    const { code } = await group.ask(group.master, RequestCode.CHANGE_MESSAGE_INVISIBLETIME, fields)
+    if (code === 0) inFlight.push(one.body)
+  }
+  expect(inFlight).toEqual(popped.slice(late === 0 ? 17 : 16).map(({ body }) => body))
 })
 
 it('takes no messages with too few copies, and shows none that are not confirmed', async () => {
