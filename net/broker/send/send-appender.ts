@@ -60,7 +60,7 @@ export class SendAppender {
     const header = unwrapRolled(sent)
     const target = operation.admission.admit(header, connection)
     if (target === undefined) return 'topic'
-    send.queueId = target.queueIdFor(header, connection)
+    send.queueId = target.queueIdFor(header, connection, isOneway(request))
     setSend(send.source, header, request.body)
     const uniqueKey = this.#setProperties(header, target)
     send.isOneway = isOneway(request)

@@ -49,14 +49,16 @@ export class SendTarget {
 
   /**
    * The queue that a request names; a random one when it names none of this topic.
+   * @param isOneway the sender would never learn that its route is old, so another queue stands in
    * @throws {BrokerError} INVALID_PARAMETER for a queue that the topic does not have.
    */
-  queueIdFor(header: SendMessageRequestHeader, connection: Connection): number {
+  queueIdFor(header: SendMessageRequestHeader, connection: Connection, isOneway = false): number {
     const { queueId } = header
     // A redirected request has chosen among the queues of another topic.
     const isChosen = queueId >= 0 && header.topic === this.name
     if (!isChosen) return Math.floor(Math.random() * Math.max(1, this.#writeQueueNums))
     if (queueId < this.queueCount) return queueId
+    if (isOneway && this.#writeQueueNums > 0) return queueId % this.#writeQueueNums
     const remark =
       `${connection.remoteAddress} sent to queue ${queueId}, but ` +
       `topic ${this.name} has ${this.queueCount} queues`

@@ -79,7 +79,8 @@ function queueByHash(queues: readonly MessageQueue[], shardingKey: string): Mess
 }
 
 /**
- * The choice that `options` make, if any. A function picks once, for all parts of a batch.
+ * The choice that `options` make, if any. A function picks once, for all parts of a batch, unless
+ * the broker loses that queue.
  * @throws {ClientError} `CLIENT_OPTION_INVALID`
  */
 export function choiceOf(
@@ -101,9 +102,19 @@ export function choiceOf(
   let picked: MessageQueue | undefined
   const pick = selector && pickerOf(selector, message, namespace)
   return (queues) => {
+    if (picked !== undefined && isLost(picked, queues)) picked = undefined
     picked ??= pick?.(queues) ?? queueByHash(queues, shardingKey!)
     return picked
   }
+}
+
+/** Whether the broker of `queue` has fewer queues now. */
+export function isLost(
+  { brokerName, queueId }: MessageQueue,
+  queues: readonly MessageQueue[],
+): boolean {
+  const last = queues.findLast((one) => one.brokerName === brokerName)
+  return last !== undefined && last.queueId < queueId
 }
 
 /** `queue` with its namespace. @throws {ClientError} `CLIENT_OPTION_INVALID` */

@@ -2,6 +2,7 @@
 
 import { describeError } from '../../../engine/base/errors.ts'
 import { performance, systemClock } from '../../../engine/base/real-timers.ts'
+import { accessFailureIn } from '../../protocol/access-failure.ts'
 import { encodeHeaderFields } from '../../protocol/header-table.ts'
 import { GetMaxOffsetRequestHeader } from '../../protocol/queue-offset.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
@@ -55,6 +56,14 @@ const STATUS_BY_CODE: ReadonlyMap<number, SendStatus> = new Map<number, SendStat
 export const REJECTED = '[REJECTREQUEST]'
 /** Remark of a master whose slaves are too few (Java: SendMessageProcessor). */
 const TOO_FEW_REPLICAS = 'in-sync replicas not enough'
+
+/** Remarks for a queue id beyond the topic's: Java's (AbstractSendMessageProcessor) and Agena's. */
+const NO_SUCH_QUEUE = /request queueId\[\d+\] is illegal|sent to queue \d+, but/
+
+/** Whether a broker has rejected a send, and stored nothing, because it lacks the queue. */
+export function isQueueMissing({ code, message }: ClientError): boolean {
+  return code === 'CLIENT_REQUEST_REFUSED' && NO_SUCH_QUEUE.test(message)
+}
 
 /** Makes the attempts of one producer, and records how its brokers do. */
 export class SendAttempts {
@@ -204,7 +213,7 @@ export class SendAttempts {
     const status = STATUS_BY_CODE.get(response.code)
     if (status === undefined) {
       const command = response.command()
-      if (response.code === ResponseCode.TOPIC_NOT_EXIST) this.#instance.refreshRoutesSoon()
+      if (showsOldRoute(command)) this.#instance.refreshRoutesSoon()
       else if (this.#lacksMaster(queue, command)) this.#instance.masterSearch.seek(queue.brokerName)
       throw refusal(command, peerName(queue, address))
     }
@@ -370,6 +379,12 @@ class SendAttempt extends PromptCall {
     this.#owner.failed(this, error)
     this.listener.failed(error)
   }
+}
+
+/** Whether a broker lacks a queue that the route has, or no longer lets producers write to it. */
+function showsOldRoute({ code, remark = '' }: RemotingCommand): boolean {
+  if (code === ResponseCode.NO_PERMISSION) return accessFailureIn(remark) === undefined
+  return code === ResponseCode.TOPIC_NOT_EXIST || NO_SUCH_QUEUE.test(remark)
 }
 
 function peerName({ brokerName }: MessageQueue, address: string): string {

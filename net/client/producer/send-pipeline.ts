@@ -8,10 +8,16 @@
  *     route       the queues of the topic           topic
  *     connect     the master of the chosen queue    topic and broker (ordered sends)
  *
- * A send that fails leaves its line, and those behind it continue.
+ * A send that fails leaves its line, and those behind it continue. One whose queue no longer exists
+ * returns to the stage `route`, where the later ordered sends of its topic wait behind it.
  */
 import { assert } from '../../../engine/base/assert.ts'
-import { clearTimeout, performance, setTimeout } from '../../../engine/base/real-timers.ts'
+import {
+  clearTimeout,
+  performance,
+  queueMicrotask,
+  setTimeout,
+} from '../../../engine/base/real-timers.ts'
 import { RemotingError } from '../../remoting/errors.ts'
 import { masterAddressOf } from '../instance/broker-choice.ts'
 import type { ClientInstance } from '../instance/client-instance.ts'
@@ -20,6 +26,7 @@ import { Fifo } from '../instance/fifo.ts'
 import { isServerAway, toClientError } from '../instance/remote-failure.ts'
 import { retryPauseMs } from '../instance/retry-while-away.ts'
 import { findQueues } from '../instance/route-lookup.ts'
+import { settledWithin } from '../instance/settled-within.ts'
 import { ClientError } from '../message/client-error.ts'
 import { compressBody, needsCompression } from '../message/compress.ts'
 import type { SendResult } from '../message/message.ts'
@@ -27,12 +34,14 @@ import type { MessageQueue } from '../message/message-queue.ts'
 import { BodyCopies } from './body-copies.ts'
 import type { OutgoingMessage } from './outgoing-message.ts'
 import type { Outcome } from './producer-call.ts'
-import { RoundRobin } from './queue-choice.ts'
+import { isLost, RoundRobin } from './queue-choice.ts'
 import { Send, type SendOwner, type SendPlan } from './send.ts'
 import { SendAttempts, type SenderConfig } from './send-attempt.ts'
 
 /** A compressor takes 256 KiB or more, and one of the four threads of Node's pool. */
 const COMPRESSIONS_MAX = 4
+/** Longest time for which ordered sends wait for a route without a lost queue. */
+const REROUTE_MS = 1000
 
 type PrepareLine = Fifo<{ readonly send: Send; readonly sinceMs: number }>
 
@@ -40,6 +49,14 @@ type PrepareLine = Fifo<{ readonly send: Send; readonly sinceMs: number }>
 interface Hold {
   readonly sends: Set<Send>
   lastError: Error | undefined
+}
+
+/** The ordered sends of a topic that were passed on to their queues. */
+interface Passed {
+  /** The last one for each queue, until it ends; by broker and queue id. */
+  readonly latest: Map<string, (Send | undefined)[]>
+  /** The queues that the last one with a choice had. */
+  queues?: readonly MessageQueue[]
 }
 
 /** The condition that ends a {@link Hold}. */
@@ -66,12 +83,16 @@ export class SendPipeline implements SendOwner {
   #compressionCount = 0
   /** The time with any compression before the present period, and the start of that. */
   readonly #compressing = { earlierMs: 0, sinceMs: 0 }
-  /** By `topic` for routes, and by `topic/broker` for connections. */
+  /** By `topic` for routes, `topic/` for new routes, and `topic/broker` for connections. */
   readonly #holds = new Map<string, Hold>()
   /** One for the queues of each route, until the route changes. */
   readonly #roundRobins = new WeakMap<readonly MessageQueue[], RoundRobin>()
-  /** The sequence number of the latest ordered send by topic, broker and queue id. */
-  readonly #latest = new Map<string, Map<string, number[]>>()
+  /** By topic. */
+  readonly #passed = new Map<string, Passed>()
+  /** The ordered sends that wait for a new route, with their rejections. */
+  readonly #missed = new WeakMap<Send, ClientError>()
+  /** Routes that have outlasted such a wait. Further sends do not wait for their end. */
+  readonly #lasting = new WeakSet<readonly MessageQueue[]>()
   #sequence = 0
 
   constructor(instance: ClientInstance, config: SenderConfig) {
@@ -110,12 +131,21 @@ export class SendPipeline implements SendOwner {
     })
   }
 
-  isLatest({ queue, sequence }: Send): boolean {
-    return this.#latestAt(queue!)[queue!.queueId] === sequence
+  isLatest(send: Send): boolean {
+    return this.#latestAt(send.queue!)[send.queue!.queueId] === send
   }
 
   repeat(send: Send): void {
     this.#connect(send, send.queue!)
+  }
+
+  reroute(send: Send, error: ClientError): void {
+    const { topic } = send.message
+    // A later send with the same key may be in the new queue already.
+    const isOvertaken = this.#passedOf(topic).queues !== send.queues
+    if (isOvertaken || this.#lasting.has(send.queues)) return send.reject(error)
+    this.#missed.set(send, error)
+    this.#awaitNewRoute(send)
   }
 
   ended(send: Send): void {
@@ -125,7 +155,8 @@ export class SendPipeline implements SendOwner {
       this.#inFlightCount -= 1
       this.#inFlightBytes -= send.bytes
     }
-    if (this.#inFlightCount === 0 && this.#latest.size > 0) this.#latest.clear()
+    if (send.sequence > 0) this.#forgetLatest(send)
+    if (this.#inFlightCount === 0 && this.#passed.size > 0) this.#passed.clear()
     // An admitted send can fail at once, and come here again.
     if (this.#isAdmitting) return
     this.#isAdmitting = true
@@ -230,7 +261,10 @@ export class SendPipeline implements SendOwner {
   #route(send: Send, leftMs?: number): void {
     const { topic } = send.message
     const { choice } = send.plan
-    const known = this.#instance.routes.knownWriteRoute(topic)?.writeQueues
+    if (choice !== undefined && this.#holds.size > 0 && this.#holds.has(`${topic}/`)) {
+      return this.#awaitNewRoute(send)
+    }
+    const known = this.#knownQueues(send)
     if (this.#holds.size === 0 || !this.#holds.has(topic)) {
       if (known !== undefined) return this.#choose(send, known, leftMs)
       if (typeof choice === 'object') return this.#connect(send, choice)
@@ -242,15 +276,64 @@ export class SendPipeline implements SendOwner {
     })
   }
 
+  #knownQueues({ message }: Send): readonly MessageQueue[] | undefined {
+    return this.#instance.routes.knownWriteRoute(message.topic)?.writeQueues
+  }
+
+  #awaitNewRoute(send: Send): void {
+    const key = `${send.message.topic}/`
+    this.#hold(key, send, {
+      reach: () => this.#reachNewRoute(send, this.#holds.get(key)!.sends),
+      isTransient: () => false,
+      proceed: (next) => {
+        const error = this.#missed.get(next)
+        this.#missed.delete(next)
+        const queues = this.#knownQueues(next) ?? next.queues
+        if (error !== undefined && queues === next.queues) next.reject(error)
+        else if (queues.length > 0) this.#choose(next, queues)
+        // This hold has to end first.
+        else queueMicrotask(() => this.#route(next))
+      },
+    })
+  }
+
+  /** Waits for a new route, and for the rejections of all sends to its lost queues. */
+  async #reachNewRoute(first: Send, waiting: Set<Send>): Promise<void> {
+    const { topic } = first.message
+    const untilMs = performance.now() + REROUTE_MS
+    const isReady = (): boolean => {
+      const queues = this.#knownQueues(first) ?? []
+      const latest = [...this.#passedOf(topic).latest.values()].flat()
+      const isDue = (send?: Send) => send && !waiting.has(send) && isLost(send.queue!, queues)
+      return queues !== first.queues && !latest.some(isDue)
+    }
+    for (let count = 1; !isReady() && performance.now() < untilMs; count += 1) {
+      // A name server may hear of the change after the broker's first rejection.
+      if (count > 1) await new Promise((end) => this.attempts.pause(retryPauseMs(count - 1), end))
+      await settledWithin([this.#instance.routes.refresh(topic)], untilMs - performance.now())
+    }
+    if (this.#knownQueues(first) === first.queues) this.#lasting.add(first.queues)
+    // Rejected sends were called before all others, but may have come back after some.
+    const later = [...waiting].filter((send) => !this.#missed.has(send))
+    const missed = [...waiting].filter((send) => this.#missed.has(send))
+    waiting.clear()
+    for (const send of missed.sort((left, right) => left.sequence - right.sequence))
+      waiting.add(send)
+    for (const send of later) waiting.add(send)
+  }
+
   #choose(send: Send, queues: readonly MessageQueue[], leftMs?: number): void {
     const { choice } = send.plan
     if (choice === undefined) return send.tryAny(queues, this.#roundRobinOf(queues), leftMs)
+    if (typeof choice === 'object') return this.#connect(send, choice)
     let queue: MessageQueue
     try {
-      queue = typeof choice === 'function' ? choice(queues) : choice
+      queue = choice(queues)
     } catch (error) {
       return send.reject(error as Error)
     }
+    send.queues = queues
+    this.#passedOf(queue.topic).queues = queues
     this.#connect(send, queue)
   }
 
@@ -267,8 +350,9 @@ export class SendPipeline implements SendOwner {
   #connect(send: Send, queue: MessageQueue): void {
     const { brokers, routes } = this.#instance
     const { brokerName, queueId, topic } = queue
+    if (send.sequence > 0) this.#forgetLatest(send)
     this.#sequence += 1
-    this.#latestAt(queue)[queueId] = this.#sequence
+    this.#latestAt(queue)[queueId] = send
     send.sequence = this.#sequence
     send.queue = queue
     const key = `${topic}/${brokerName}`
@@ -285,12 +369,20 @@ export class SendPipeline implements SendOwner {
   }
 
   /** A joined key would have to be hashed for each send. */
-  #latestAt({ brokerName, topic }: MessageQueue): number[] {
-    const known = this.#latest.get(topic)?.get(brokerName)
-    if (known !== undefined) return known
-    const sequences: number[] = []
-    this.#latest.set(topic, (this.#latest.get(topic) ?? new Map()).set(brokerName, sequences))
-    return sequences
+  #latestAt({ brokerName, topic }: MessageQueue): (Send | undefined)[] {
+    const { latest } = this.#passedOf(topic)
+    if (!latest.has(brokerName)) latest.set(brokerName, [])
+    return latest.get(brokerName)!
+  }
+
+  #forgetLatest(send: Send): void {
+    const latest = this.#latestAt(send.queue!)
+    if (latest[send.queue!.queueId] === send) latest[send.queue!.queueId] = undefined
+  }
+
+  #passedOf(topic: string): Passed {
+    if (!this.#passed.has(topic)) this.#passed.set(topic, { latest: new Map() })
+    return this.#passed.get(topic)!
   }
 
   async #reachMaster({ brokerName, topic }: MessageQueue): Promise<void> {
@@ -344,7 +436,8 @@ export class SendPipeline implements SendOwner {
   }
 
   #failUnsent(send: Send, error: Error): void {
-    if (send.queue === undefined) send.reject(error)
+    const missed = this.#missed.get(send)
+    if (send.queue === undefined || missed !== undefined) send.reject(missed ?? error)
     else this.attempts.failUnsent(send.queue, send.message, send, error)
   }
 }

@@ -14,7 +14,12 @@ import { type BodyCopies, needsCopy } from './body-copies.ts'
 import type { OutgoingMessage } from './outgoing-message.ts'
 import type { Outcome } from './producer-call.ts'
 import { brokerPreferences, type QueueChoice, type RoundRobin } from './queue-choice.ts'
-import type { AttemptListener, SendAttempts, SenderConfig } from './send-attempt.ts'
+import {
+  type AttemptListener,
+  isQueueMissing,
+  type SendAttempts,
+  type SenderConfig,
+} from './send-attempt.ts'
 
 /** How a message is to be sent. */
 export interface SendPlan {
@@ -37,6 +42,8 @@ export interface SendOwner {
   isLatest(send: Send): boolean
   /** Passes an ordered send on to its queue again. */
   repeat(send: Send): void
+  /** Lets an ordered send choose again from a new route, or else rejects it with `error`. */
+  reroute(send: Send, error: ClientError): void
   ended(send: Send): void
 }
 
@@ -62,6 +69,8 @@ export class Send implements AttemptListener {
   timer: NodeJS.Timeout | undefined
   /** Queue of the current attempt. */
   queue: MessageQueue | undefined
+  /** The queues that it has chosen from. */
+  queues: readonly MessageQueue[] = NONE
   /** Rises with each ordered send that is passed on to a queue. */
   sequence = 0
   /** Whether it counts towards the limits. */
@@ -74,7 +83,6 @@ export class Send implements AttemptListener {
   #attemptCount = 0
   #copy: Buffer | undefined
   #roundRobin: RoundRobin | undefined
-  #queues: readonly MessageQueue[] = NONE
   /** Brokers of the failed attempts, in order. */
   #tried: readonly string[] = NONE
   /** Number of attempts after which the message may be stored, or that a broker refused. */
@@ -111,7 +119,7 @@ export class Send implements AttemptListener {
 
   /** Tries one of `queues` after the other. `leftMs` saves a reading of the clock. */
   tryAny(queues: readonly MessageQueue[], roundRobin: RoundRobin, leftMs?: number): void {
-    this.#queues = queues
+    this.queues = queues
     this.#roundRobin = roundRobin
     this.#tryNext(leftMs)
   }
@@ -141,6 +149,7 @@ export class Send implements AttemptListener {
 
   failed(error: Error): void {
     if (!(error instanceof ClientError)) return this.reject(error)
+    if (this.#owner.config.retryCountMax > 0 && isQueueMissing(error)) return this.#missed(error)
     if (this.plan.choice !== undefined) return this.#failedInOrder(error)
     if (!this.#isWorthRetrying(error)) return this.#giveUp(error)
     this.#lastError = error
@@ -150,8 +159,8 @@ export class Send implements AttemptListener {
     } else if (!this.#isForLackOfMaster(error)) this.#failureCount += 1
     if (isAccessDenied(error)) {
       // Each broker has its own users and permissions, so another one may accept the send.
-      this.#queues = this.#queues.filter(({ brokerName }) => brokerName !== this.queue!.brokerName)
-      if (this.#queues.length === 0) this.#failureCount = Number.POSITIVE_INFINITY
+      this.queues = this.queues.filter(({ brokerName }) => brokerName !== this.queue!.brokerName)
+      if (this.queues.length === 0) this.#failureCount = Number.POSITIVE_INFINITY
     }
     this.#tryElsewhere()
   }
@@ -174,6 +183,19 @@ export class Send implements AttemptListener {
     this.#owner.ended(this)
   }
 
+  /** The route is old. Such attempts do not count: each rules out a queue. */
+  #missed(error: ClientError): void {
+    const { choice } = this.plan
+    if (typeof choice === 'function') return this.#owner.reroute(this, error)
+    const { brokerName, queueId } = this.queue!
+    this.queues = this.queues.filter(
+      (one) => one.brokerName !== brokerName || one.queueId < queueId,
+    )
+    if (this.queues.length === 0) return this.#giveUp(error)
+    this.#lastError = error
+    this.#tryNext()
+  }
+
   /** Repeats a send only if it is certainly not stored, and would not follow a later one. */
   #failedInOrder(error: ClientError): void {
     const owner = this.#owner
@@ -189,7 +211,7 @@ export class Send implements AttemptListener {
   #tryElsewhere(): void {
     this.#tried = [...this.#tried, this.queue!.brokerName]
     const isSpent = this.#failureCount > this.#owner.config.retryCountMax
-    const isNewLeft = this.#queues.some(({ brokerName }) => !this.#tried.includes(brokerName))
+    const isNewLeft = this.queues.some(({ brokerName }) => !this.#tried.includes(brokerName))
     // An attempt can fail before it returns: a direct call could overflow the stack.
     if (isSpent || isNewLeft) return queueMicrotask(() => this.#tryNext())
     this.#pauseCount += 1
@@ -207,7 +229,7 @@ export class Send implements AttemptListener {
     const { attemptTimeoutMs, retryCountMax } = config
     if (this.#failureCount > retryCountMax || leftMs <= 0) return this.#giveUp()
     const preferences = brokerPreferences(this.#tried, attempts.faults)
-    this.queue = this.#roundRobin!.next(this.#queues, preferences)
+    this.queue = this.#roundRobin!.next(this.queues, preferences)
     const { renewId } = this.message
     if (renewId !== undefined && this.#tried.length > 0) {
       this.message = { ...this.message, ...renewId() }
