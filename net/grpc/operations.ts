@@ -123,6 +123,8 @@ export interface PeerListener {
   onCheck?(check: TransactionCheck): void
   /** Has a consumer consume a message apart from its queue. */
   onVerify?(delivery: Delivery): Promise<Verification>
+  /** Asks a client for a dump of its threads. Resolves with undefined when none arrives. */
+  onStacks?(): Promise<string | undefined>
 }
 
 export type Verification = 'consumed' | 'failed' | 'unsupported' | 'unreachable' | 'silent'
@@ -207,6 +209,8 @@ export interface Membership {
   readonly clientId: string
   /** A name of Java's LanguageCode. */
   readonly language: string
+  /** That of its SDK. */
+  readonly version?: string | undefined
   /** The topics whose transactions the client is asked about. */
   readonly producedTopics: readonly string[]
   /** Undefined for a producer. */

@@ -53,6 +53,9 @@ export const ConsumeStatus = object({
 })
 export type ConsumeStatus = ShapeOf<typeof ConsumeStatus>
 
+/** The language of a gRPC consumer. Its broker makes the report, without queues and rates. */
+export const GRPC_PROPERTY = 'grpcClient'
+
 /** Java: ConsumerRunningInfo. */
 export const ConsumerRunningInfo = object({
   /** Stacks of threads, if the request asked for them. */

@@ -180,6 +180,7 @@ const consumers = ['10.0.0.7', '10.0.0.8'].map(
       version: 'V5_5_0',
       startedMs: NOW_MS - 3 * DAY_MS,
       queueCount: 4,
+      hasRates: true,
       succeededPerSecond: index * 240,
       failedPerSecond: 0,
       callMs: 2.1,

@@ -3,7 +3,10 @@ import type { Logger } from '../../../engine/base/logger.ts'
 import { performance } from '../../../engine/base/real-timers.ts'
 import { parseOffsetMessageId } from '../../../engine/format/message-id.ts'
 import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
-import { ConsumeMessageDirectlyResult } from '../../protocol/consumer-running-info.ts'
+import {
+  ConsumeMessageDirectlyResult,
+  ConsumerRunningInfo,
+} from '../../protocol/consumer-running-info.ts'
 import {
   ConsumeMessageDirectlyRequestHeader,
   GetConsumerRunningInfoRequestHeader,
@@ -53,7 +56,11 @@ async function runningInfo(
 ): Promise<RemotingCommand> {
   const header = decodeHeader(GetConsumerRunningInfoRequestHeader, request.extFields)
   const { clientId, consumerGroup } = header
-  return callConsumer(findConsumer(parts.clients, consumerGroup, clientId), request, consumerGroup)
+  const member = findConsumer(parts.clients, consumerGroup, clientId)
+  if (member.channel.runningInfo === undefined) return callConsumer(member, request, consumerGroup)
+  const info = await member.channel.runningInfo(header.jstackEnable === true)
+  const body = encodeBody(ConsumerRunningInfo, info)
+  return createResponse(request, ResponseCode.SUCCESS, { body })
 }
 
 /** Lets one consumer consume one message, whatever its offsets, and returns the result. */

@@ -1,4 +1,5 @@
 import { CheckTransactionStateRequestHeader } from '../../protocol/check-transaction-state.ts'
+import type { ConsumerRunningInfo } from '../../protocol/consumer-running-info.ts'
 import { encodeHeaderFields } from '../../protocol/header-table.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import { TRANSACTION_HALF_TOPIC } from '../../protocol/system-topics.ts'
@@ -13,6 +14,8 @@ export interface ClientChannel {
   readonly listedType?: string
   /** Has a consumer without `remoting` consume one record. @returns whether it has succeeded */
   consume?(record: Buffer): Promise<boolean>
+  /** The state of a consumer without `remoting`. */
+  readonly runningInfo?: ((withStacks: boolean) => Promise<ConsumerRunningInfo>) | undefined
   /** The producer replies by ending the transaction, if it can. */
   checkTransaction(question: TransactionQuestion): void
   /** It was removed from its groups, because its heartbeat would now be rejected. */

@@ -28,6 +28,7 @@ import { consumeDirectly } from './direct-consumption.ts'
 import { checkGroup, checkTopic, notLeading } from './failures.ts'
 import { type GatewayParts, isLiteGroup } from './gateway-parts.ts'
 import type { GrpcCaller } from './grpc-caller.ts'
+import { listedTypeOf, runningInfoOf } from './running-info.ts'
 
 /** The defaults of Java's CustomizedRetryPolicy and ExponentialRetryPolicy. */
 const STEPS_MS = [
@@ -46,9 +47,11 @@ export function join(
   const topics = admit(caller, membership)
   if (group !== undefined) checkKind(parts, membership, group)
   const { connection } = caller
+  const consumer = group === undefined ? undefined : consumerDataOf(group, membership)
   const channel: ClientChannel = {
     remoting: undefined,
-    listedType: membership.isPush ? 'CONSUME_PASSIVELY' : 'CONSUME_ACTIVELY',
+    listedType: listedTypeOf(membership),
+    runningInfo: consumer && runningInfoOf(parts, connection, membership, consumer),
     consume: (record) => consumeDirectly(connection.listener, membership, record),
     onRevoked: (rejection) => void connection.destroy(new AccessError(rejection)),
     checkTransaction: ({ offsetMessageId, record, topic }) => {
@@ -59,7 +62,7 @@ export function join(
   const client = { clientId, language, version: REMOTING_VERSION, seenMs: performance.now() }
   const member = { ...client, connection, channel, signer: currentSigner(connection) }
   joinGroups(parts, member, {
-    consumerDataSet: group === undefined ? [] : [consumerDataOf(group, membership)],
+    consumerDataSet: consumer === undefined ? [] : [consumer],
     producerDataSet: producedTopics.map((groupName) => ({ groupName })),
     heartbeatFingerprint: 0,
     withoutSub: membership.subscribedMs === undefined,

@@ -3,6 +3,7 @@ import { systemClock } from '../../../engine/base/real-timers.ts'
 import { isPausedIn } from '../../client/consumer/running-info.ts'
 import type { ConsumerRunningInfo, ProcessQueueInfo } from '../../protocol/consumer-running-info.ts'
 import { compareQueues, type MessageQueue } from '../../protocol/message-queue.ts'
+import { RETRY_PREFIX } from '../../protocol/system-topics.ts'
 import { format, localDigits, shown } from './java-format.ts'
 
 /** A consumer that began later may not have got its subscription yet. */
@@ -101,7 +102,9 @@ function delayProblem(state: ProcessQueueInfo): string | undefined {
 }
 
 function subscriptionText({ subscriptionSet }: ConsumerRunningInfo): string {
-  const texts = subscriptionSet.map(({ expressionType, subString, topic }) => {
+  // Only remoting clients name their retry topic.
+  const own = subscriptionSet.filter(({ topic }) => !topic.startsWith(RETRY_PREFIX))
+  const texts = own.map(({ expressionType, subString, topic }) => {
     return [topic, expressionType, subString].join(' ')
   })
   return texts.sort().join('\n')

@@ -2,7 +2,7 @@
 import type { MessageQueue } from '../../client/admin/index.ts'
 import { isPausedIn } from '../../client/consumer/running-info.ts'
 import type { ClientConnection } from '../../protocol/connections.ts'
-import type { ConsumerRunningInfo } from '../../protocol/consumer-running-info.ts'
+import { type ConsumerRunningInfo, GRPC_PROPERTY } from '../../protocol/consumer-running-info.ts'
 import type {
   ConsumerAnswer,
   ConsumerFacts,
@@ -82,7 +82,7 @@ function answerOf(info: ConsumerRunningInfo, queue: MessageQueue): ConsumerAnswe
 /** Java's pull consumers report no queues, and POP consumers have none of their own. */
 export function listsQueues({ mqPopTable, mqTable, properties }: ConsumerRunningInfo): boolean {
   const type = properties.get('PROP_CONSUME_TYPE')
-  if (type === POPS || mqPopTable.length > 0) return false
+  if (type === POPS || properties.has(GRPC_PROPERTY) || mqPopTable.length > 0) return false
   return type !== PULLS_BY_ITSELF || mqTable.length > 0
 }
 

@@ -16,6 +16,7 @@ import type { CallContext, ServiceParts } from './call-context.ts'
 interface Command {
   readonly status: { readonly code: number } | null
   readonly settings: Settings | null
+  readonly threadStackTrace: { readonly nonce: string; readonly threadStackTrace?: string } | null
   readonly verifyMessageResult: { readonly nonce: string } | null
   /** The Node.js client returns the command instead of a result. */
   readonly verifyMessageCommand: { readonly nonce: string } | null
@@ -41,6 +42,8 @@ export function telemetry(parts: ServiceParts, context: CallContext): void {
     const { settings, status, verifyMessageCommand, verifyMessageResult } = command as Command
     const result = verifyMessageResult ?? verifyMessageCommand
     if (result !== null) stream.verifications.end(result.nonce, verificationOf(status?.code))
+    const { threadStackTrace: trace } = command as Command
+    if (trace !== null) stream.stacks.end(trace.nonce, trace.threadStackTrace || undefined)
     if (settings === null) return
     try {
       resolveSettings(parts.broker.namespaces, call.namespace, settings)
@@ -108,6 +111,7 @@ async function joinWithoutStream(
   await broker.join(broker.callerOf(client.standInAt(address), credentials), {
     clientId,
     language: languageIn(call.language),
+    version: call.clientVersion,
     producedTopics: [],
     group,
     ...kindOf(clientType),

@@ -52,6 +52,7 @@ export function membershipOf(clientId: string, settings: Settings): Membership {
   return {
     clientId,
     language: languageOf(settings),
+    version: settings.userAgent?.version,
     producedTopics: publishing?.topics.map(nameOf) ?? [],
     group: subscription === null ? undefined : nameOf(subscription.group),
     ...kindOf(clientType),

@@ -25,7 +25,7 @@ import { Code, OK, StatusError } from '../protocol/status.ts'
 import type { ServiceSettings } from '../service-settings.ts'
 import { type Call, GrpcStatus } from '../transport/call.ts'
 import { isNodeClient, membershipOf, settingsFor } from './client-settings.ts'
-import { Verifications } from './verifications.ts'
+import { OpenCommands } from './open-commands.ts'
 
 /** A client that leaves more unread gets no further commands. Checks are repeated later. */
 const UNSENT_BYTES_MAX = 16 * MIB
@@ -37,6 +37,10 @@ const FILTER_CHARACTER_BYTES = 16
 const LARGE_BYTES = 64 * KIB
 /** Time for the client to take a route. */
 const SETTINGS_DELAY_MS = 50
+/** As for remoting clients. */
+const VERIFICATION_MS = 10_000
+/** Admin tools wait 5 s for the whole report. */
+const STACKS_MS = 3000
 /** Rejections that a receive gets too. */
 const GROUP_REJECTIONS: readonly Code[] = [Code.UNAUTHORIZED, Code.ILLEGAL_CONSUMER_GROUP]
 /** For a consumer that may not know the settings of its group. */
@@ -59,7 +63,8 @@ interface Registration {
 export class TelemetryStream {
   /** Of its connection. */
   readonly address: PeerAddress
-  readonly verifications = new Verifications()
+  readonly verifications = new OpenCommands<Verification>(VERIFICATION_MS, 'silent')
+  readonly stacks = new OpenCommands<string | undefined>(STACKS_MS, undefined)
   readonly #parts: TelemetryParts
   readonly #call: Call
   readonly #peer: Peer
@@ -79,6 +84,8 @@ export class TelemetryStream {
       onClosed: (reason) => this.#onEvicted(reason),
       onCheck: (check) => void this.#check(this.#named(check)),
       onVerify: (delivery) => this.#verify(this.#named(delivery)),
+      onStacks: () =>
+        this.stacks.ask((nonce) => this.#send({ printThreadStackTraceCommand: { nonce } })),
     })
   }
 
@@ -160,6 +167,7 @@ export class TelemetryStream {
     this.#registration = undefined
     this.#hasLeft = true
     this.verifications.endAll('unreachable')
+    this.stacks.endAll(undefined)
     void this.#peer.close()
   }
 

@@ -5,6 +5,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { RequestCode } from '../../../net/protocol/request-code.ts'
 import { ResponseCode } from '../../../net/protocol/response-code.ts'
+import { callAgena } from '../../helpers/called-agena.ts'
 import { newName, RunningStandalone } from '../../helpers/running-standalone.ts'
 import { createTopic, storedIn } from './broker-setup.ts'
 import { bodiesOf, consumerSettings, GrpcClient } from './grpc-client.ts'
@@ -74,4 +75,50 @@ test('a resend fails at once when the client disconnects', async () => {
   client.session.destroy()
   const remark = expect.stringContaining('has disconnected')
   expect(await response).toMatchObject({ code: ResponseCode.SYSTEM_ERROR, remark })
+})
+
+/** A push consumer, and the command line for its group. */
+async function joined(client: GrpcClient, language: string) {
+  const group = newName('G')
+  const userAgent = { language, version: '5.2.2' }
+  const more = { clientType: 'PUSH_CONSUMER', userAgent }
+  const telemetry = client.introduce(consumerSettings(group, topic, more))
+  await telemetry.next('settings')
+  const admin = async (...words: string[]): Promise<string> => {
+    const place = ['-g', group, '-n', broker.server.nameServerAddress]
+    const { exitCode, stderr, stdout } = await callAgena(['admin', ...words, ...place])
+    expect([exitCode, stderr]).toEqual([0, ''])
+    return stdout
+  }
+  const reply = (command: object) =>
+    telemetry.stream.write(telemetry.encode({ status: { code: 'OK' }, ...command }))
+  return { admin, reply, telemetry }
+}
+
+test('consumerStatus has the subscriptions and the stacks of a consumer', async () => {
+  using client = new GrpcClient(broker.server.grpcAddress)
+  const { admin, reply, telemetry } = await joined(client, 'JAVA')
+  const status = admin('consumerStatus', '-i', client.clientId, '-s')
+  const { nonce } = await telemetry.next('printThreadStackTraceCommand')
+  reply({ threadStackTrace: { nonce, threadStackTrace: 'main is RUNNABLE' } })
+  const text = await status
+  expect(text).toMatch(/PROP_CONSUME_TYPE +: CONSUME_PASSIVELY/)
+  expect(text).toMatch(/PROP_CONSUMER_START_TIMESTAMP +: \d{13}/)
+  expect(text).toMatch(/PROP_CLIENT_VERSION +: 5\.2\.2/)
+  expect(text).toContain(`Topic: ${topic}`)
+  expect(text).toContain('main is RUNNABLE')
+})
+
+test('a client without real stacks is not asked for them', async () => {
+  using client = new GrpcClient(broker.server.grpcAddress)
+  const { admin } = await joined(client, 'NODE_JS')
+  expect(await admin('consumerStatus', '-i', client.clientId, '-s')).toContain('NODE_JS has none')
+})
+
+test('queryMsgById hands a message to a consumer', async () => {
+  using client = new GrpcClient(broker.server.grpcAddress)
+  const { admin, reply, telemetry } = await joined(client, 'JAVA')
+  const result = admin('queryMsgById', '-t', topic, '-i', msgId, '-d', client.clientId)
+  reply({ verifyMessageResult: { nonce: (await telemetry.next('verifyMessageCommand')).nonce } })
+  expect(await result).toContain('consumeResult=CR_SUCCESS')
 })

@@ -134,9 +134,9 @@ function ConsumerLine({
       ) : (
         <>
           <td class="number">{state.queueCount ?? '–'}</td>
-          <td class="number">{rate(state.succeededPerSecond)}</td>
+          <td class="number">{state.hasRates ? rate(state.succeededPerSecond) : '–'}</td>
           <td class={state.failedPerSecond > 0 ? 'number alarm' : 'number faint'}>
-            {rate(state.failedPerSecond)}
+            {state.hasRates ? rate(state.failedPerSecond) : '–'}
           </td>
           <td class="number">{state.callMs === 0 ? '–' : milliseconds(state.callMs)}</td>
         </>
