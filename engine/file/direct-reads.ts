@@ -6,7 +6,7 @@ import { constants, openSync } from 'node:fs'
 import { systemErrorCode } from '../base/errors.ts'
 import { alignDown, alignUp, MIB, PAGE_BYTES } from '../base/units.ts'
 import type { FileSystem } from './file-system.ts'
-import { addressOf } from './posix.ts'
+import { addressOf } from './libc.ts'
 
 /** Marks a file system, and copies of it, whose files can be opened with `O_DIRECT`. */
 export const HAS_DIRECT_READS = Symbol('direct reads')

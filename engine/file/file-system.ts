@@ -26,7 +26,7 @@ export interface FileSystem {
    */
   read(fd: number, target: Buffer, start: number, lengthBytes: number, position: number): number
   /**
-   * Reads like {@link read}, but only from memory.
+   * Reads like {@link read}, but only from memory. Fewer bytes do not mean that the file ends.
    * @returns -1 when the first byte would have to come from the disk
    */
   readCached(

@@ -1,6 +1,7 @@
 /** The C library of Linux. No other file loads koffi, and this one only on demand. */
 import { createRequire } from 'node:module'
 import { getSystemErrorName } from 'node:util'
+import { assert } from '../base/assert.ts'
 import { loadWithinGates } from '../base/load-gate.ts'
 import { isError } from '../base/realms.ts'
 
@@ -23,6 +24,13 @@ export function libc(): ReturnType<typeof bind> {
 
 function load(): ReturnType<typeof bind> {
   return bind(createRequire(import.meta.url)('koffi') as Koffi)
+}
+
+/** Address of the first byte of `view`, as a number (user addresses are below 2^47). */
+export function addressOf(view: Uint8Array): number {
+  const address = Number(libc().address(view))
+  assert(Number.isSafeInteger(address) && address > 0, 'address of a view')
+  return address
 }
 
 /** The error of the call that has just failed. Any other call may reset `errno`. */

@@ -1,14 +1,9 @@
 import { alignUp } from '../base/units.ts'
 import type { LinearMemory } from '../simd/linear-memory.ts'
+import { dropPageTable, isRangeResident } from './hints.ts'
+import { addressOf } from './libc.ts'
 import { CountedRegion, type MappedRegion, type RegionProvider } from './mapped-region.ts'
-import {
-  addressOf,
-  dropPageTable,
-  isRangeResident,
-  mapFileAt,
-  mapZerosAt,
-  systemPageBytes,
-} from './posix.ts'
+import { mapFileAt, mapZerosAt, systemPageBytes } from './posix.ts'
 import { sharedRegions } from './shared-region.ts'
 
 /**

@@ -1,8 +1,8 @@
 /** Advice on many mapped ranges in one system call (process_madvise), which needs Linux 6.15. */
 import { release } from 'node:os'
 import { alignDown } from '../base/units.ts'
-import { libc } from './libc.ts'
-import { ADVISED_BYTES_MAX, addressOf, MADV_POPULATE_READ } from './posix.ts'
+import { ADVISED_BYTES_MAX, MADV_POPULATE_READ } from './hints.ts'
+import { addressOf, libc } from './libc.ts'
 import { setVector, VECTORS_MAX, WORDS_PER_VECTOR } from './send-ranges.ts'
 
 /** The same on all architectures. */

@@ -1,5 +1,6 @@
 import * as fs from 'node:fs'
 import { processBudgets, withBudgets } from './budgets.ts'
+import { cachedReads } from './cached-reads.ts'
 import { HAS_DIRECT_READS } from './direct-reads.ts'
 import { withExactTopicFolders } from './exact-topic-folders.ts'
 import { fileAccess } from './file-access.ts'
@@ -11,7 +12,6 @@ import { portableFileSystem } from './portable-file-system.ts'
 import {
   discardRange,
   readAttribute,
-  readCachedBytes,
   reserveBlocks,
   syncFileSystem,
   tryLockFirstByte,
@@ -38,9 +38,7 @@ function nativeFileSystem(
   return {
     ...plainCalls,
     [HAS_DIRECT_READS]: true,
-    readCached: (fd, target, start, lengthBytes, position) =>
-      readCachedBytes(fd, target, start, lengthBytes, position) ??
-      fs.readSync(fd, target, start, lengthBytes, position),
+    ...cachedReads,
     allocate: (fd, start, lengthBytes, keepSize) =>
       reserveBlocks(fd, start, lengthBytes, { keepSize }),
     zero: zeroRange,

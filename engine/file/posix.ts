@@ -1,13 +1,12 @@
 /**
  * System calls that Node does not offer. Only the native mode may use them, see `file-access.ts`.
- * Advice is for both modes: the portable one ignores it.
+ * Those that change only speed are in `hints.ts`.
  */
 import { closeSync, fstatSync } from 'node:fs'
-import { constants } from 'node:os'
-import { assert } from '../base/assert.ts'
-import { alignDown, alignUp, KIB } from '../base/units.ts'
+import { alignDown, alignUp } from '../base/units.ts'
 import { isDiskFull } from './disk-reserve.ts'
 import { fileAccess } from './file-access.ts'
+import { disableFaultAhead } from './hints.ts'
 import { isUnsupported, lastError, libc, SEND_FLAGS } from './libc.ts'
 import { lockNameOf, socketAddressOf } from './lock-names.ts'
 import { clearRange, rewrite, writeZeros } from './written-ranges.ts'
@@ -19,22 +18,10 @@ const MAP_PRIVATE = 0x02
 const MAP_FIXED = 0x10
 const MAP_ANONYMOUS = 0x20
 const MAP_NORESERVE = 0x4000
-const MADV_RANDOM = 1
-const MADV_DONTNEED = 4
-export const MADV_POPULATE_READ = 22
 const FALLOC_FL_KEEP_SIZE = 0x01
 const FALLOC_FL_PUNCH_HOLE = 0x02
 const FALLOC_FL_ZERO_RANGE = 0x10
 const PUNCH_HOLE = FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE
-const SYNC_FILE_RANGE_WRITE = 0x2
-const POSIX_FADV_RANDOM = 1
-const POSIX_FADV_WILLNEED = 3
-const POSIX_FADV_DONTNEED = 4
-/** The kernel may ignore what goes beyond its default read-ahead. */
-export const ADVISED_BYTES_MAX = 128 * KIB
-/** The types of ext4 and XFS. */
-const EXTENT_FILE_SYSTEMS = [0xef53n, 0x5846_5342n]
-const RWF_NOWAIT = 0x8
 const F_DUPFD_CLOEXEC = 1030
 /** libuv never closes the descriptors of the standard streams. */
 const FIRST_OWN_DESCRIPTOR = 3
@@ -57,21 +44,10 @@ const AF_UNIX = 1
 const DATAGRAM = 0x2 | 0x80000
 /** SOCK_STREAM and SOCK_CLOEXEC. */
 const STREAM = 0x1 | 0x80000
-/** Pages per mincore call: 4 MiB of 4 KiB pages. */
-const ASKED_PAGES_MAX = 1024
-/** Bit 0 of a byte from mincore: the page is in memory. */
-const PAGE_RESIDENT = 0x01
 
 /** Page size of the system, in bytes: 4, 16 or 64 KiB. Mappings start at a page. */
 export function systemPageBytes(): number {
   return libc().pageBytes
-}
-
-/** Address of the first byte of `view`, as a number (user addresses are below 2^47). */
-export function addressOf(view: Uint8Array): number {
-  const address = Number(libc().address(view))
-  assert(Number.isSafeInteger(address) && address > 0, 'address of a view')
-  return address
 }
 
 /** A view of memory that another thread owns. To touch a byte that is not mapped is fatal. */
@@ -113,8 +89,7 @@ export function mapFileAt(address: number, lengthBytes: number, fd: number, posi
   const flags = MAP_SHARED | MAP_FIXED
   const mapped = Number(libc().mmap(address, lengthBytes, PROT_READ_WRITE, flags, fd, position))
   if (mapped !== address) throw lastError('mmap')
-  // This is only advice. Mapping also works on kernels without it.
-  libc().madvise(address, lengthBytes, MADV_RANDOM)
+  disableFaultAhead(address, lengthBytes)
 }
 
 /**
@@ -130,26 +105,6 @@ export function mapZerosAt(
   const protection = isWritable ? PROT_READ_WRITE : PROT_READ
   const mapped = Number(libc().mmap(address, lengthBytes, protection, flags, -1, 0))
   if (mapped !== address) throw lastError('mmap')
-}
-
-/** Advice to bring mapped bytes into memory, as a read of them would, but without its SIGBUS. */
-export function populate(mapped: Uint8Array): void {
-  if (fileAccess() === 'portable') return
-  if (tryPopulate(addressOf(mapped), mapped.length)) return
-  // Linux has this advice since 5.14. Before, only a copy does it.
-  if (lastError('madvise').code === 'EINVAL') Buffer.from(mapped)
-}
-
-/** Waits until a mapped range is in memory and in the page table. @returns false after an error */
-export function tryPopulate(address: number, lengthBytes: number): boolean {
-  const { madvise, pageBytes } = libc()
-  const start = alignDown(address, pageBytes)
-  return madvise(start, address + lengthBytes - start, MADV_POPULATE_READ) === 0
-}
-
-/** Advice to empty the page table of a shared mapping of a file. Other memory would be zeroed. */
-export function dropPageTable(address: number, lengthBytes: number): void {
-  libc().madvise(address, lengthBytes, MADV_DONTNEED)
 }
 
 /**
@@ -195,14 +150,6 @@ export function syncFileSystem(fd: number): void {
   if (libc().syncfs(fd) !== 0) throw lastError('syncfs')
 }
 
-/**
- * Starts to write a range to the disk. This is only advice, and makes nothing durable. It must not
- * wait for the result: that would take the report of a lost write from the next sync.
- */
-export function startWriteBack(fd: number, start: number, lengthBytes: number): void {
-  if (fileAccess() === 'native') libc().syncRange(fd, start, lengthBytes, SYNC_FILE_RANGE_WRITE)
-}
-
 /** Makes a range of a file read as zeros, and frees its blocks where that is supported. */
 export function discardRange(fd: number, start: number, lengthBytes: number): void {
   if (lengthBytes === 0 || punchHole(fd, start, lengthBytes)) return
@@ -232,65 +179,6 @@ function tryFallocate(fd: number, operation: number, start: number, lengthBytes:
   const error = lastError('fallocate')
   if (!isUnsupported(error)) throw error
   return false
-}
-
-/** Turns off read-ahead for an open file. */
-export function disableReadAhead(fd: number): void {
-  // This is only advice. Reading also works without it.
-  if (fileAccess() === 'native') libc().fadvise(fd, 0, 0, POSIX_FADV_RANDOM)
-}
-
-/** Advice to drop the pages of a file that are neither dirty nor mapped. */
-export function dropCachedPages(fd: number): void {
-  if (fileAccess() === 'native') libc().fadvise(fd, 0, 0, POSIX_FADV_DONTNEED)
-}
-
-/**
- * Advice to allocate the page cache for reserved blocks that are not written yet.
- * @returns false, without advice, unless the file system is known to read nothing for them
- */
-export function allocatePages(fd: number, start: number, lengthBytes: number): boolean {
-  // Room for struct statfs, which begins with f_type.
-  const fields = new BigUint64Array(32)
-  if (fileAccess() === 'portable' || libc().fstatfs(fd, fields) !== 0) return false
-  if (!EXTENT_FILE_SYSTEMS.includes(fields[0]!)) return false
-  announceRead(fd, start, lengthBytes)
-  return true
-}
-
-/** Advice to start reading a range into the page cache. It does not wait for the result. */
-export function announceRead(fd: number, start: number, lengthBytes: number): void {
-  const { fadvise, pageBytes } = libc()
-  const end = start + lengthBytes
-  for (let at = alignDown(start, pageBytes); at < end; at += ADVISED_BYTES_MAX) {
-    fadvise(fd, at, Math.min(end - at, ADVISED_BYTES_MAX), POSIX_FADV_WILLNEED)
-  }
-}
-
-/** Receives a byte per page from mincore. One buffer for all calls, because there are many. */
-const askedPages = new Uint8Array(ASKED_PAGES_MAX)
-let askedPagesAddress: number | undefined
-
-/** True when every page that a mapped range touches is in memory. */
-export function isRangeResident(address: number, lengthBytes: number): boolean {
-  const { mincore, pageBytes } = libc()
-  askedPagesAddress ??= addressOf(askedPages)
-  const start = alignDown(address, pageBytes)
-  const pageCount = Math.ceil((address + lengthBytes - start) / pageBytes)
-  for (let first = 0; first < pageCount; first += ASKED_PAGES_MAX) {
-    const count = Math.min(ASKED_PAGES_MAX, pageCount - first)
-    const askedAt = start + first * pageBytes
-    if (mincore(askedAt, count * pageBytes, askedPagesAddress) !== 0) {
-      const error = lastError('mincore')
-      // A sandbox forbids the question. The answer is mostly yes; otherwise the read takes longer.
-      if (error.code === 'EPERM' || isUnsupported(error)) return true
-      throw error
-    }
-    for (let index = 0; index < count; index += 1) {
-      if (((askedPages[index] ?? 0) & PAGE_RESIDENT) === 0) return false
-    }
-  }
-  return true
 }
 
 /**
@@ -337,47 +225,6 @@ export function writeAttribute(path: string, name: string, value: Buffer): boole
   const error = lastError('setxattr')
   if (/^(ENOTSUP|ENOSYS|EPERM)$/.test(error.code!)) return false
   throw error
-}
-
-/** struct iovec { void *base; size_t length; }, for one range. */
-const vector = new BigUint64Array(2)
-let vectorAddress: number | undefined
-/** False once a call has shown that this system does not support it. */
-let canReadCached = true
-/** Address of the last target buffer. Readers use the same buffer again and again. */
-let lastTarget: Buffer | undefined
-let lastTargetAddress = 0
-
-/**
- * Reads from the page cache, without waiting for the disk.
- * @returns the number of bytes read; -1 when the range is not in memory; undefined when this file
- * system cannot tell
- */
-export function readCachedBytes(
-  fd: number,
-  target: Buffer,
-  start: number,
-  lengthBytes: number,
-  position: number,
-): number | undefined {
-  const { preadv2, errno } = libc()
-  if (preadv2 === undefined || !canReadCached) return undefined
-  vectorAddress ??= addressOf(new Uint8Array(vector.buffer))
-  assert(start >= 0 && lengthBytes >= 0 && start + lengthBytes <= target.length, 'range to read')
-  if (lastTarget !== target) {
-    lastTargetAddress = addressOf(target)
-    lastTarget = target
-  }
-  vector[0] = BigInt(lastTargetAddress + start)
-  vector[1] = BigInt(lengthBytes)
-  const count = Number(preadv2(fd, vectorAddress, 1, position, RWF_NOWAIT))
-  if (count >= 0) return count
-  // This is frequent, so it creates no error.
-  if (errno() === constants.errno.EAGAIN) return -1
-  const error = lastError('preadv2')
-  if (!isUnsupported(error)) throw error
-  canReadCached = false
-  return undefined
 }
 
 /**

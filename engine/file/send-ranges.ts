@@ -1,7 +1,6 @@
 import { assert } from '../base/assert.ts'
 import { fileAccess } from './file-access.ts'
-import { libc, SEND_FLAGS } from './libc.ts'
-import { addressOf } from './posix.ts'
+import { addressOf, libc, SEND_FLAGS } from './libc.ts'
 
 /** Ranges of memory: `lengths[i]` bytes of `buffers[i]`, starting at `starts[i]`. */
 export interface MemoryRanges {

@@ -17,8 +17,10 @@
 import { assert } from '../base/assert.ts'
 import { StoreError } from '../base/errors.ts'
 import { alignUp, MIB } from '../base/units.ts'
+import { isRangeResident } from './hints.ts'
+import { addressOf } from './libc.ts'
 import { CountedRegion, type MappedRegion, type RegionProvider } from './mapped-region.ts'
-import { addressOf, isRangeResident, mapFileAt, mapZerosAt, systemPageBytes } from './posix.ts'
+import { mapFileAt, mapZerosAt, systemPageBytes } from './posix.ts'
 
 const ARENA_BYTES_MIN = 64 * MIB
 

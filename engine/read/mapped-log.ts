@@ -3,7 +3,7 @@ import { assert } from '../base/assert.ts'
 import { usableMemory } from '../base/host.ts'
 import { MIB } from '../base/units.ts'
 import type { ColdRange } from '../file/cold-range.ts'
-import { populate } from '../file/posix.ts'
+import { loadedPages } from '../file/loaded-pages.ts'
 import type { CommitLog } from '../log/commit-log.ts'
 import type { LogRange, LogSpan } from './log-span.ts'
 import { ResidentBlocks } from './resident-blocks.ts'
@@ -43,7 +43,10 @@ export class MappedLog implements ResidentLog {
     const segment = segments.find(physicalOffset)
     assert(segment !== undefined, 'only ranges of the log are looked for')
     const start = physicalOffset - segment.startOffset
-    if (this.#resident.has(segment, start, lengthBytes, writtenOffset, nowMs)) {
+    if (
+      this.#resident.has(segment, start, lengthBytes, writtenOffset, nowMs) ||
+      loadedPages.has(segment.path, start, lengthBytes)
+    ) {
       return { physicalOffset, lengthBytes, memory: segment.region, start }
     }
     this.distrust(physicalOffset, lengthBytes + LOAD_REACH_BYTES)
@@ -68,21 +71,6 @@ export class MappedLog implements ResidentLog {
     const segment = segments.find(physicalOffset)!
     const residentEnd = segment.startOffset + this.#resident.knownEnd(segment, start, nowMs)
     return Math.min(residentEnd, writtenOffset)
-  }
-
-  /**
-   * Completes a successful load. On tmpfs, a read of pages that were never written, such as the
-   * unused end of a segment, returns zeros and caches nothing.
-   * @internal
-   */
-  settle(ranges: readonly LogRange[]): void {
-    for (const { physicalOffset, lengthBytes } of ranges) {
-      const segment = this.#log.segments.find(physicalOffset)
-      if (segment === undefined) continue
-      const start = physicalOffset - segment.startOffset
-      const bytes = segment.region.bytes.subarray(start, start + lengthBytes)
-      if (!segment.region.isResident(start, bytes.length)) populate(bytes)
-    }
   }
 
   /** Where ranges are in the segments' files. Those that have expired are left out. */

@@ -3,6 +3,7 @@
  * Agena itself reads through `workers/read/store-reader.ts`.
  */
 import { I32_BYTES } from '../base/units.ts'
+import { loadedPages } from '../file/loaded-pages.ts'
 import { readInt32 } from '../format/big-endian.ts'
 import type { CommitLog } from '../log/commit-log.ts'
 import type { QueueTail } from '../log/queue-tail.ts'
@@ -79,7 +80,8 @@ export class MessageReader {
 
   /** True when reading this part of the log will not wait for the disk. */
   isInMemory({ segment, start, lengthBytes }: LogSlice): boolean {
-    return segment.region.isResident(start, lengthBytes)
+    const { region, path } = segment
+    return region.isResident(start, lengthBytes) || loadedPages.has(path, start, lengthBytes)
   }
 
   /** Whether RocketMQ would assume that the record is in memory. */

@@ -241,6 +241,8 @@ export class UnitFiles {
       const count = readFully(files, fd, this.#window, range)
       if (count < lengthBytes) throw new CorruptStreamFile(path, 'is too short')
     } else if (!readIfCached(files, fd, this.#window, range)) {
+      const isShort = files.sizeBytes(fd) < range.position + lengthBytes
+      if (isShort) throw new CorruptStreamFile(path, 'is too short')
       // A chain leads backwards.
       const from = Math.max(fileStart, unit + 1 - WINDOW_UNITS)
       const position = (from - fileStart) * UNIT_BYTES

@@ -342,9 +342,11 @@ export class TimerLog {
     }
     const fd = this.#files.open(unfinished, 'create')
     this.#files.setLength(fd, this.fileBytes)
+    this.#files.close(fd)
     this.#files.rename(unfinished, path)
     this.#files.syncDirectory(this.#place.directory)
-    this.#fds.set(start, fd)
+    // Reads find loaded pages by the name with which their file was opened.
+    this.#fds.set(start, this.#files.open(path, 'write'))
   }
 
   /** Marks the rest of the file before the present one as unused. */

@@ -7,7 +7,8 @@ import { dirname } from 'node:path'
 import { systemErrorCode } from '../../engine/base/errors.ts'
 import { KIB, MIB, PAGE_BYTES } from '../../engine/base/units.ts'
 import { type FileSystem, openIfExists, writeFully } from '../../engine/file/file-system.ts'
-import { disableReadAhead, findDataRanges } from '../../engine/file/posix.ts'
+import { disableReadAhead } from '../../engine/file/hints.ts'
+import { findDataRanges } from '../../engine/file/posix.ts'
 
 const CHUNK_BYTES_MIN = 64 * KIB
 const CHUNK_BYTES_MAX = MIB

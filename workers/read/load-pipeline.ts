@@ -41,6 +41,8 @@ export interface LoadReport {
   readonly id: number
   /** Whether all ranges are records that are mapped and intact. */
   isVerified: boolean
+  /** Whether a file ends before one of its ranges does. */
+  isShort?: boolean
   /** The first one. The other extents are loaded in spite of it. */
   failure?: LoadFailure
 }
@@ -203,6 +205,7 @@ export class LoadPipeline {
     const extent = extents[index]!
     try {
       const isWhole = isMapped || this.#disk.read(request)
+      if (!isWhole) report.isShort = true
       report.isVerified &&= isWhole && areIntact(extent, extents[index - 1])
     } catch (error) {
       fail(job, extent, error)

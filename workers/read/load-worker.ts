@@ -1,9 +1,10 @@
 /** Entry of the loader's thread: the pipeline on the real disk. */
 import { parentPort, receiveMessageOnPort } from 'node:worker_threads'
 import { readFully } from '../../engine/file/file-system.ts'
+import { announceRead, disableReadAhead, tryPopulate } from '../../engine/file/hints.ts'
 import { MappedRanges } from '../../engine/file/mapped-ranges.ts'
 import { nodeFileSystem } from '../../engine/file/node-file-system.ts'
-import { announceRead, disableReadAhead, nameThread, tryPopulate } from '../../engine/file/posix.ts'
+import { nameThread } from '../../engine/file/posix.ts'
 import { sentAddress } from '../../engine/file/send-ranges.ts'
 import { type Disk, type DiskRange, LoadPipeline, type LoadRequest } from './load-pipeline.ts'
 import { EXTENT_BYTES_MAX, type FileRanges } from './load-plan.ts'

@@ -4,7 +4,7 @@
  * Occasional loads go through Node's thread pool, because a thread of our own takes memory, and as
  * long to start as a hundred reads. It starts when the pool is busy, and ends when it is idle.
  */
-import { closeSync, openSync, read } from 'node:fs'
+import { closeSync, openSync, read, statSync } from 'node:fs'
 import process from 'node:process'
 import { promisify } from 'node:util'
 import type { Worker } from 'node:worker_threads'
@@ -15,7 +15,8 @@ import { startThread } from '../../engine/base/supervised-thread.ts'
 import { MIB } from '../../engine/base/units.ts'
 import type { ColdRange } from '../../engine/file/cold-range.ts'
 import { fileAccess } from '../../engine/file/file-access.ts'
-import { disableReadAhead } from '../../engine/file/posix.ts'
+import { disableReadAhead } from '../../engine/file/hints.ts'
+import { loadedPages } from '../../engine/file/loaded-pages.ts'
 import { storeThreadOptions, threadScript } from '../threads/thread-script.ts'
 import { Turns } from '../threads/turns.ts'
 import type { LoadReport, LoadRequest } from './load-pipeline.ts'
@@ -67,10 +68,17 @@ export class Loader {
       this.#pausedUntilMs = performance.now() + PAUSE_MS
       onThreadFailure?.(new StoreError('STORE_WORKER_FAILED', 'the loader has failed', { cause }))
     }
-    if (report === undefined) await this.#loadInPool(extentsOf(files))
-    if (report?.failure === undefined) return report?.isVerified === true
-    const { message, code } = report.failure
-    throw unreadable(report.failure, Object.assign(new Error(message), { code }))
+    const isShort = report ? report.isShort : !(await this.#loadInPool(extentsOf(files)))
+    if (report?.failure !== undefined) {
+      const { message, code } = report.failure
+      throw unreadable(report.failure, Object.assign(new Error(message), { code }))
+    }
+    // The readers of verified records ask no hint.
+    if (report?.isVerified === true) return true
+    for (const { path, ranges } of files) {
+      loadedPages.add(path, ranges, isShort === true ? sizeOf(path) : undefined)
+    }
+    return false
   }
 
   /**
@@ -107,18 +115,20 @@ export class Loader {
   }
 
   /** A load queues only a few extents at a time, so concurrent loads take turns. */
-  async #loadInPool(extents: readonly Extent[]): Promise<void> {
+  async #loadInPool(extents: readonly Extent[]): Promise<boolean> {
+    let areWhole = true
     const scratch = (this.#scratch ??= Buffer.allocUnsafeSlow(EXTENT_BYTES_MAX))
     const rest = extents.values()
     const readers = extents.slice(0, POOL_READS_MAX).map(async () => {
       for (const { file, position, lengthBytes, extraBytes } of rest) {
         const room = (): Buffer => scratch.subarray(0, lengthBytes + extraBytes)
-        await this.copy({ path: file.path, position, lengthBytes }, room)
+        if (!(await this.copy({ path: file.path, position, lengthBytes }, room))) areWhole = false
       }
     })
     // No file may be open when the load has ended.
     await Promise.allSettled(readers)
     await Promise.all(readers)
+    return areWhole
   }
 }
 
@@ -181,6 +191,10 @@ async function readRange(range: ColdRange, target: Buffer): Promise<boolean> {
   } finally {
     closeSync(fd)
   }
+}
+
+function sizeOf(path: string): number {
+  return statSync(path, { throwIfNoEntry: false })?.size ?? 0
 }
 
 export function unreadable(

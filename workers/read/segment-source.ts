@@ -104,7 +104,6 @@ export class MappedSource implements SegmentSource {
   async load(ranges: readonly LogRange[]): Promise<void> {
     const flat = ranges.flatMap(({ physicalOffset, lengthBytes }) => [physicalOffset, lengthBytes])
     await this.#load(flat, false)
-    this.#log.settle(ranges)
   }
 
   loadRecords(records: FlatRanges): Promise<boolean> {

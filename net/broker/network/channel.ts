@@ -9,7 +9,8 @@
  */
 import { assert } from '../../../engine/base/assert.ts'
 import { KIB } from '../../../engine/base/units.ts'
-import { addressOf, memoryAt } from '../../../engine/file/posix.ts'
+import { addressOf } from '../../../engine/file/libc.ts'
+import { memoryAt } from '../../../engine/file/posix.ts'
 import { BATCH_BYTES } from '../../remoting/transport.ts'
 
 /** Most bytes that one record carries. */

@@ -1,12 +1,13 @@
 /** Providers of mappings with one bug each, which the checker must find. */
 import { assert } from '../../../engine/base/assert.ts'
 import { alignUp, MIB, PAGE_BYTES } from '../../../engine/base/units.ts'
+import { addressOf } from '../../../engine/file/libc.ts'
 import {
   CountedRegion,
   type MappedRegion,
   type RegionProvider,
 } from '../../../engine/file/mapped-region.ts'
-import { addressOf, mapFileAt, mapZerosAt } from '../../../engine/file/posix.ts'
+import { mapFileAt, mapZerosAt } from '../../../engine/file/posix.ts'
 import { sharedRegions } from '../../../engine/file/shared-region.ts'
 
 const ARENA_BYTES = 64 * MIB

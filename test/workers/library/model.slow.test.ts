@@ -1,6 +1,7 @@
 /**
  * Goal: the public API behaves like a plain array, across restarts, kills and losses of power.
  * Method: fast-check draws calls. A loss of power zeroes random blocks of the unflushed log.
+ * In half of the runs, the hints of the page cache are wrong.
  * `AGENA_SEED` and `AGENA_RUNS` choose other and more runs.
  */
 // oxlint-disable vitest/no-standalone-expect -- the methods run inside the tests
@@ -19,7 +20,9 @@ import {
   type ScanOptions,
   type StreamName,
 } from '../../../workers/index.ts'
+import { lyingHints } from '../../helpers/lying-hints.ts'
 import { firstSeed } from '../../helpers/rotation.ts'
+import { SeededRandom } from '../../helpers/seeded-random.ts'
 import { temporaryFolder } from '../../helpers/temporary-folder.ts'
 import { faultsOf } from '../../helpers/verified-store.ts'
 
@@ -410,7 +413,9 @@ test('a store is a plain array, and a commit is whole or absent', {
   using parent = temporaryFolder('model')
   // Keeps the shared threads running.
   await using _anchor = await openStore(join(parent.path, 'anchor'), OPTIONS)
+  const random = new SeededRandom()
   const property = fc.asyncProperty(calls, async (drawn) => {
+    using _hints = random.below(2) === 0 ? lyingHints(random) : undefined
     using folder = temporaryFolder('model')
     const run = new Run(join(folder.path, 'store'))
     await run.open()

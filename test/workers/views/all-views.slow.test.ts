@@ -3,13 +3,15 @@
  * after a kill, without its derived files, a reader in another process, a backup, export and
  * import, a restore from a tier, and a broker on the same folder.
  * Method: each seed draws features and operations. The most promising further seeds run until every
- * pair of features has met. `AGENA_SEED` and `AGENA_RUNS` choose other and more seeds.
+ * pair of features has met. `AGENA_SEED` and `AGENA_RUNS` choose other and more seeds. With an odd
+ * seed, the hints of the page cache are wrong.
  */
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import process from 'node:process'
 import { expect, test, vi } from 'vitest'
 import { FAILED_SEEDS } from '../../helpers/failed-seeds.ts'
+import { lyingHints } from '../../helpers/lying-hints.ts'
 import { firstSeed } from '../../helpers/rotation.ts'
 import { SeededRandom } from '../../helpers/seeded-random.ts'
 import { SmallDisk } from '../../helpers/small-disk.ts'
@@ -48,6 +50,7 @@ test('all views of a store agree', { timeout: 600_000 + 10_000 * RUN_COUNT }, as
     const random = new SeededRandom(seed)
     const features = drawFeatures(random, possible)
     using folder = temporaryFolder('views')
+    using _hints = seed % 2 === 1 ? lyingHints(new SeededRandom(seed)) : undefined
     mkdirSync(join(folder.path, 'tier'))
     const own = features.has('full disk') ? disk : undefined
     await using run = new StoreRun({ random, features, folder: folder.path, disk: own, reader })

@@ -4,8 +4,7 @@
  */
 import { createHmac, hash } from 'node:crypto'
 import { fileAccess } from '../../../../engine/file/file-access.ts'
-import { libc } from '../../../../engine/file/libc.ts'
-import { addressOf } from '../../../../engine/file/posix.ts'
+import { addressOf, libc } from '../../../../engine/file/libc.ts'
 import type { LinearMemory } from '../../../../engine/simd/linear-memory.ts'
 
 /** Of SHA-1. */

@@ -1,6 +1,6 @@
 import { closeSync, fdatasyncSync, openSync, readdirSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
-import { dropCachedPages } from '../../../../engine/file/posix.ts'
+import { dropCachedPages } from '../../../../engine/file/hints.ts'
 
 /** Drops the logs in a folder from the page cache. Pages that a process has mapped stay. */
 export function dropFromCache(folder: string): void {
