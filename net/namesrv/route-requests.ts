@@ -36,7 +36,8 @@ export const getRouteInfoByTopic: NameServerHandler = (context, request, connect
   const addressFor = addressesFor(context, connection)
   const registered = routeOf(table, topic, { addressFor, supportActingMaster })
   if (registered === undefined) {
-    const remark = `no broker has the topic ${topic}`
+    // Java's admin API passes these words on, and programs search for them.
+    const remark = `No topic route info in name server for the topic: ${topic}`
     return createResponse(request, ResponseCode.TOPIC_NOT_EXIST, { remark })
   }
   const route = registeredOnly ? registered : withAbsentShards(registered, table, topic)

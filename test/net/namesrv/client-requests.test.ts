@@ -83,6 +83,7 @@ test('a route asked in the binary encoding is answered in it', async () => {
 test('a topic that nobody has is answered with TOPIC_NOT_EXIST and its name', async () => {
   const answer = await live.ask(RequestCode.GET_ROUTEINFO_BY_TOPIC, { topic: 'nowhere' })
   expect(answer.code).toBe(ResponseCode.TOPIC_NOT_EXIST)
+  expect(answer.remark).toMatch(/^No topic route info in name server for the topic: /)
   expect(answer.remark).toContain('nowhere')
   expect((await live.ask(RequestCode.GET_ROUTEINFO_BY_TOPIC)).code).toBe(ResponseCode.SYSTEM_ERROR)
 })
