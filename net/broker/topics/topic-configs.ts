@@ -21,7 +21,6 @@ import {
 } from '../../protocol/json-shape.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import {
-  AUTO_CREATE_TOPIC,
   deadLetterTopicOf,
   isSystemTopic,
   RETRY_PREFIX,
@@ -300,12 +299,13 @@ export class TopicConfigs implements Capability {
   /**
    * Creates a topic for its first message, from the default topic that the sender names
    * (createTopicInSendMessageMethod).
-   * @returns undefined when the default topic is missing, or new topics may not inherit from it
+   * @returns undefined when that is off, or the default topic is missing or may not be inherited from
    */
   createForSend(request: TopicForSend): Topic | undefined {
     const { topic, defaultTopic, queueNums } = request
     const parent = this.find(defaultTopic)
-    const isOff = defaultTopic === AUTO_CREATE_TOPIC && !this.#options.autoCreateTopicEnable
+    // Java applies the setting only to TBW102, and lets a sender name the cluster's topic instead.
+    const isOff = !this.#options.autoCreateTopicEnable
     if (parent === undefined || isOff || !isInheritedPermission(parent.config.perm))
       return undefined
     const count = Math.max(0, Math.min(queueNums, parent.config.writeQueueNums))

@@ -265,7 +265,7 @@ describe('a topic made for its first message', () => {
     expect(topics.find('orders')).toBeUndefined()
   })
 
-  test('is not made of TBW102 once that is off, even where it was saved', async () => {
+  test('is not made once that is off, of TBW102 where it was saved or of any other parent', async () => {
     const options = { ...OPTIONS, autoCreateTopicEnable: true }
     const topics = open()
     topics.put(topicConfig('other', 1))
@@ -273,7 +273,10 @@ describe('a topic made for its first message', () => {
     const live = new TopicConfigs(folder.path, options, silentLogger)
     expect(live.find(TBW102)).toBeDefined()
     options.autoCreateTopicEnable = false
-    expect(send(live, {})).toBeUndefined()
+    live.put(topicConfig('parent', 2, 7))
+    for (const defaultTopic of [TBW102, options.clusterName, options.brokerName, 'parent']) {
+      expect(send(live, { defaultTopic })).toBeUndefined()
+    }
   })
 })
 
