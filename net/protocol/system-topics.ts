@@ -19,6 +19,8 @@ export const SYSTEM_TOPIC_PREFIX = 'rmq_sys_'
 export const TIMER_TOPIC = `${SYSTEM_TOPIC_PREFIX}wheel_timer`
 /** Followed by the cluster's name: holds the acknowledgements of popped messages. */
 export const REVIVE_TOPIC_PREFIX = `${SYSTEM_TOPIC_PREFIX}REVIVE_LOG_`
+/** Followed by a broker's name. */
+export const MEMBER_TOPIC_PREFIX = `${SYSTEM_TOPIC_PREFIX}SYNC_BROKER_MEMBER_`
 /** Admin tools read messages as this group. */
 export const TOOLS_GROUP = 'TOOLS_CONSUMER'
 export const RETRY_PREFIX = '%RETRY%'

@@ -1,17 +1,13 @@
-import { readFile } from 'node:fs/promises'
 import type { GroupSettings } from '../../../client/admin/index.ts'
 import { parseAttributeChanges } from '../../../protocol/attribute-changes.ts'
 import { DeleteSubscriptionRequestHeader } from '../../../protocol/group-query.ts'
 import { encodeHeaderFields } from '../../../protocol/header-table.ts'
-import { decodeBody, decodeFile, list } from '../../../protocol/json-shape.ts'
+import { decodeBody } from '../../../protocol/json-shape.ts'
 import { RequestCode } from '../../../protocol/request-code.ts'
-import {
-  defaultSubscriptionGroup,
-  GroupRetryPolicy,
-  SubscriptionGroupConfig,
-} from '../../../protocol/subscription-group.ts'
+import { defaultSubscriptionGroup, GroupRetryPolicy } from '../../../protocol/subscription-group.ts'
 import { deadLetterTopicOf, retryTopicOf } from '../../../protocol/system-topics.ts'
 import { groupConfigText } from '../group-text.ts'
+import { groupsInFile } from '../settings-files.ts'
 import { optional, required, subcommand, type ValueKind } from '../subcommand.ts'
 import { changeEach, TARGET_NAMES, TARGET_OPTIONS, targetsOf } from '../targets.ts'
 import { UsageError } from '../usage-error.ts'
@@ -109,11 +105,11 @@ export const groupChangeCommands = [
   subcommand({
     name: 'updateSubGroupList',
     about:
-      'Creates or changes the groups in a file: a JSON list, as subscriptionGroup.json has them.',
+      "Creates or changes the groups in a JSON list, or the user groups in a broker's subscriptionGroup.json.",
     options: { ...TARGET_OPTIONS, path: required('f', 'filename', 'the file', PATH) },
     oneOf: TARGET_NAMES,
     ask: async (admin, { path, ...target }, context) => {
-      const groups = decodeFile(list(SubscriptionGroupConfig), await readFile(path))
+      const groups = await groupsInFile(path)
       const brokers = await targetsOf(admin, target, context, 'masters')
       return changeEach(brokers, context, (broker) => admin.groups.saveAll(broker, groups))
     },

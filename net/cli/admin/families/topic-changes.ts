@@ -1,8 +1,6 @@
-import { readFile } from 'node:fs/promises'
 import type { AdminClient, TopicSettings } from '../../../client/admin/index.ts'
-import { decodeFile, list } from '../../../protocol/json-shape.ts'
 import { NAMESPACE_ORDER_TOPIC_CONFIG as namespace } from '../../../protocol/kv-config.ts'
-import { TopicConfig } from '../../../protocol/topic-config.ts'
+import { topicsInFile } from '../settings-files.ts'
 import { type AdminContext, optional, required, subcommand } from '../subcommand.ts'
 import {
   addressOf,
@@ -77,11 +75,12 @@ export const topicChangeCommands = [
   }),
   subcommand({
     name: 'updateTopicList',
-    about: 'Creates or changes the topics in a file: a JSON list of settings, as in topics.json.',
+    about:
+      "Creates or changes the topics in a JSON list, or the user topics in a broker's topics.json.",
     options: { ...TARGET_OPTIONS, path: required('f', 'filename', 'the file', PATH) },
     oneOf: TARGET_NAMES,
     ask: async (admin, { path, ...target }, context) => {
-      const topics = decodeFile(list(TopicConfig), await readFile(path))
+      const topics = await topicsInFile(path)
       const brokers = await targetsOf(admin, target, context, 'masters')
       return changeEach(brokers, context, (broker) => admin.topics.saveAll(broker, topics))
     },

@@ -11,6 +11,7 @@ import { runAdmin } from '../../../../net/cli/admin/run-admin.ts'
 import { SUBCOMMANDS } from '../../../../net/cli/admin/subcommands.ts'
 import { Producer } from '../../../../net/client/index.ts'
 import { type Standalone, startStandalone } from '../../../../net/standalone/index.ts'
+import { SMALL_STORE } from '../../../helpers/running-standalone.ts'
 
 let server: Standalone
 let folder: string
@@ -76,6 +77,42 @@ test('topics come from a file', async () => {
   expect(await run(`updateTopicList -b BROKER -f ${path}`)).toContain('success')
   expect(await run('topicRoute -t FromFile')).toContain('"writeQueueNums":3')
 })
+
+test("topics and groups are copied from another broker's tables, without its own", async () => {
+  const dataDirectory = join(folder, 'other')
+  const broker = { brokerName: 'other', clusterName: 'Others', store: SMALL_STORE }
+  const other = await startStandalone({ dataDirectory, namesrvPort: 0, brokerPort: 0, broker })
+  try {
+    await run(`updateTopic -b ${other.brokerAddress} -t Copied -r 3 -w 3 -a +message.type=FIFO`)
+    await run(`updateSubGroup -b ${other.brokerAddress} -g copiers -r 7`)
+  } finally {
+    await other.close()
+  }
+  for (const _ of ['creates', 'repeats']) {
+    await run(`updateTopicList -b BROKER -f ${dataDirectory}/config/topics.json`)
+    await run(`updateSubGroupList -b BROKER -f ${dataDirectory}/config/subscriptionGroup.json`)
+  }
+  expect([complaints, process.exitCode]).toEqual(['', undefined])
+  await run(`exportMetadata -b BROKER -t -f ${folder}`)
+  const { topicConfigTable } = JSON.parse(await readFile(join(folder, 'topic.json'), 'utf8'))
+  expect(topicConfigTable.Copied).toMatchObject({
+    writeQueueNums: 3,
+    attributes: { 'message.type': 'FIFO' },
+  })
+  expect(await run('topicList')).not.toMatch(/other/i)
+  expect(await run('getConsumerConfig -g copiers')).toMatch(/retryMaxTimes *= +7/)
+})
+
+test.each(['{"topics":[]}', '"Orders"', '[{"topicName":', '[7]'])(
+  'a file with %s is rejected by name',
+  async (contents) => {
+    const path = join(folder, 'wrong.json')
+    await writeFile(path, contents)
+    for (const command of ['updateTopicList', 'updateSubGroupList']) {
+      await expect(run(`${command} -b BROKER -f ${path}`)).rejects.toThrow(`${path}: `)
+    }
+  },
+)
 
 test('users and permissions are made and shown', async () => {
   await run('createUser -b BROKER -u alice -p secret')
