@@ -12,7 +12,7 @@ import type { LogRange, LogSpan } from '../../engine/read/log-span.ts'
 import { VerifiedRecords } from '../../engine/read/verified-records.ts'
 import { Turns } from '../threads/turns.ts'
 import { EXTENT_BYTES_MAX, GAP_BYTES_MAX } from './load-plan.ts'
-import { POOL_READS_MAX } from './loader.ts'
+import { POOL_READS_MAX } from './load-pool.ts'
 import type { SegmentSource } from './segment-source.ts'
 
 const WRITTEN_BLOCK_BYTES = 256 * KIB

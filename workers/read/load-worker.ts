@@ -63,12 +63,18 @@ function withBuffer({ path, ranges, mapped: view, areRecords = false }: FileRang
   return { path, ranges, mapped, areRecords }
 }
 
-nameThread('agena-loader')
-port.on('message', (request: LoadRequest) => {
+/** @param stepCount see `load-thread.ts` */
+function work(request: LoadRequest, stepCount: Int32Array): void {
   add(request)
   do {
+    Atomics.add(stepCount, 0, 1)
     for (let next = receiveMessageOnPort(port); next; next = receiveMessageOnPort(port)) {
       add(next.message as LoadRequest)
     }
   } while (pipeline.step())
+}
+
+nameThread('agena-loader')
+port.once('message', (stepCount: Int32Array) => {
+  port.on('message', (request: LoadRequest) => work(request, stepCount))
 })

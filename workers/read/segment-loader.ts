@@ -14,7 +14,8 @@ import type { LogSegments } from '../../engine/log/log-segments.ts'
 import type { LogRange } from '../../engine/read/log-span.ts'
 import type { ReadFailures } from '../../engine/read/read-failures.ts'
 import type { BlockLoader } from './cached-source.ts'
-import { loader, unreadable } from './loader.ts'
+import { unreadable } from './load-pool.ts'
+import { loader } from './loader.ts'
 
 /** A read that takes longer than this has probably waited for the disk. */
 const QUICK_MS = 0.25

@@ -114,6 +114,7 @@ export class MappedSource implements SegmentSource {
   async #load(ranges: FlatRanges, areRecords: boolean): Promise<boolean> {
     const files: FileRanges[] = []
     const retained: MappedRegion[] = []
+    const lingering: Promise<unknown>[] = []
     let segment: LogSegment | undefined
     try {
       for (let index = 0; index < ranges.length; index += 2) {
@@ -130,9 +131,13 @@ export class MappedSource implements SegmentSource {
         files[files.length - 1]!.ranges.push(offset - segment.startOffset, ranges[index + 1]!)
       }
       this.#distrust(ranges)
-      return await this.#loadFiles(files)
+      return await this.#loadFiles(files, (work) => lingering.push(work))
     } finally {
-      for (const region of retained) region.release()
+      const release = (): void => {
+        for (const region of retained) region.release()
+      }
+      if (lingering.length === 0) release()
+      else void Promise.allSettled(lingering).then(release)
     }
   }
 

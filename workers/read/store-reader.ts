@@ -124,10 +124,14 @@ export class StoreReader {
 
   constructor(store: MessageStore, loadFiles: LoadFiles, logger: Logger) {
     this.#store = store
-    this.#loadFiles = loadFiles
+    this.#loadFiles = (files, onLingering) =>
+      loadFiles(files, (work) => {
+        void this.#track(work)
+        onLingering?.(work)
+      })
     this.patience = new PatientReads(logger)
     this.#waiting = new WaitingReads((missing) => this.#load(missing), this.patience)
-    this.#source = localSource(store, loadFiles)
+    this.#source = localSource(store, this.#loadFiles)
     this.#resident = this.#createResident()
   }
 

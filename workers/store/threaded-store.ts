@@ -31,7 +31,7 @@ import { SegmentAllocator } from '../jobs/segment-allocator.ts'
 import type { StoreJobs } from '../jobs/store-threads.ts'
 import { TopicDeletions } from '../jobs/topic-deletions.ts'
 import type { FileRanges } from '../read/load-plan.ts'
-import { loader } from '../read/loader.ts'
+import { loader, type OnLingering } from '../read/loader.ts'
 import { QueryPool } from '../read/query-pool.ts'
 import { type ReadResult, StoreReader } from '../read/store-reader.ts'
 import { type BackgroundScrub, startScrub } from '../recovery/background-scrub.ts'
@@ -174,7 +174,7 @@ export class ThreadedStore extends Lifecycle {
     this.#state.start(writable, recovered)
     if (start.isBuildingLimited) this.building.limit(0)
     const warm = this.warm.bind(this)
-    this.reads = new StoreReader(this.#store, (wanted) => this.#load(wanted), logger)
+    this.reads = new StoreReader(this.#store, this.#load.bind(this), logger)
     const { patience } = this.reads
     const queryParts = { files, layout, config, segmentBytes, warm, failures, patience }
     this.#queries = new QueryPool(queryParts)
@@ -479,11 +479,12 @@ export class ThreadedStore extends Lifecycle {
     if (notUploaded !== undefined) throw notUploaded
   }
 
-  async #load(files: readonly FileRanges[]): Promise<boolean> {
+  async #load(files: readonly FileRanges[], onLingering?: OnLingering): Promise<boolean> {
     const { failures } = this.#store
     this.#scrub.giveWay()
     try {
-      return await loader.load(files, (failure) => failures.report(failure))
+      const onThreadFailure = (failure: StoreError) => failures.report(failure)
+      return await loader.load(files, { onThreadFailure, onLingering })
     } catch (error) {
       throw failures.report(error)
     }

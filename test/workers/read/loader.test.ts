@@ -64,7 +64,14 @@ describe.skipIf(isPortableRun)('with mappings', () => {
     const { segment, records, file } = coldSegment(150)
     const loader = new Loader()
     const mapped = segment.region.bytes
-    const load = () => loader.load([{ ...file, mapped }])
+    // On a busy machine the pool may overtake the thread, and verifies nothing.
+    const load = async (): Promise<boolean> => {
+      const lingering: Promise<unknown>[] = []
+      const onLingering = (work: Promise<unknown>) => lingering.push(work)
+      const isVerified = await loader.load([{ ...file, mapped }], { onLingering })
+      await Promise.allSettled(lingering)
+      return lingering.length > 0 ? load() : isVerified
+    }
     expect(await load()).toBe(true)
     mapped[records[149]![0] + 200]! ^= 1
     expect(await load()).toBe(false)
@@ -76,9 +83,9 @@ describe.skipIf(isPortableRun)('with mappings', () => {
     const { file, isResident } = coldSegment(150)
     const loader = new Loader(new URL('data:text/javascript,throw new Error("no memory")'))
     const onFailure = vi.fn<(failure: StoreError) => void>()
-    await loader.load([file], onFailure)
+    await loader.load([file], { onThreadFailure: onFailure })
     expect(isResident()).toBe(true)
-    await loader.load([file], onFailure)
+    await loader.load([file], { onThreadFailure: onFailure })
     expect(onFailure.mock.calls).toMatchObject([[{ cause: { message: 'no memory' } }]])
   })
 })

@@ -1,0 +1,73 @@
+/** A read that hangs delays only the readers of its data, in the pool and in the loader's thread. */
+import { expect, it } from 'vitest'
+import { deferred } from '../../../engine/base/deferred.ts'
+import { KIB, MIB } from '../../../engine/base/units.ts'
+import { LoadPool } from '../../../workers/read/load-pool.ts'
+import { Loader } from '../../../workers/read/loader.ts'
+import { isPortableRun } from '../../helpers/portable-run.ts'
+
+/** It begins its first step, and reports all loads when the first byte of a mapping is set. */
+const HANGING_THREAD = `
+  import { parentPort as port } from 'node:worker_threads'
+  port.once('message', (stepCount) => port.on('message', ({ id, files: [{ mapped }] }) => {
+    Atomics.add(stepCount, 0, 1)
+    if (mapped) Atomics.wait(new Int32Array(mapped.buffer), 0, 0, 60_000)
+    port.postMessage({ id, isVerified: true })
+  }))`
+
+/** Reads of the first `hangingBytes` wait for `end`. */
+function hangingPool(hangingBytes: number) {
+  const end = deferred<boolean>()
+  const pool = new LoadPool(({ position }) =>
+    position < hangingBytes ? end.promise : Promise.resolve(true),
+  )
+  return { pool, end: () => end.resolve(true) }
+}
+
+const at = (position: number, count = 1) => [
+  {
+    path: 'log',
+    ranges: Array.from({ length: count }, (_, index) => [position + index * MIB, 100]).flat(),
+    areRecords: true,
+  },
+]
+
+it('serves others while many readers wait for one page in the pool', async () => {
+  const { pool, end } = hangingPool(4 * KIB)
+  const loader = new Loader(undefined, pool)
+  let endedCount = 0
+  const waiting = Array.from({ length: 20 }, async (_, index) => {
+    await loader.load(at(index * 100))
+    endedCount += 1
+  })
+  await loader.load(at(8 * KIB, 10))
+  expect(endedCount).toBe(0)
+  end()
+  await Promise.all(waiting)
+})
+
+it.skipIf(isPortableRun)('overtakes a thread that hangs, and returns to it later', async () => {
+  const { pool, end } = hangingPool(512 * KIB)
+  const loader = new Loader(
+    new URL(`data:text/javascript,${encodeURIComponent(HANGING_THREAD)}`),
+    pool,
+  )
+  const gate = new Int32Array(new SharedArrayBuffer(4))
+  const hanging = loader.load([{ ...at(0, 200)[0]!, mapped: Buffer.from(gate.buffer) }])
+  const neighbours = Array.from({ length: 20 }, (_, index) => loader.load(at(index * 20 * KIB)))
+  const lingering: Promise<unknown>[] = []
+
+  expect(await loader.load(at(MIB, 32), { onLingering: (work) => lingering.push(work) })).toBe(
+    false,
+  )
+  expect(await loader.load(at(2 * MIB, 32))).toBe(false)
+
+  Atomics.store(gate, 0, 1)
+  Atomics.notify(gate, 0)
+  expect(await hanging).toBe(true)
+  // The thread may use the mapping of an overtaken load until it reports that.
+  expect(await Promise.all(lingering)).toContainEqual(expect.objectContaining({ isVerified: true }))
+  await Promise.all(neighbours)
+  await expect.poll(() => loader.load(at(MIB))).toBe(true)
+  end()
+})

@@ -1,0 +1,111 @@
+/**
+ * The event loop's side of the loader's thread. That thread completes requests in order, so one
+ * that hangs holds up all others. It counts its steps in a shared word, which is watched from here.
+ */
+import type { Worker } from 'node:worker_threads'
+import { type Deferred, deferred } from '../../engine/base/deferred.ts'
+import { clearTimeout, setTimeout } from '../../engine/base/real-timers.ts'
+import { startThread } from '../../engine/base/supervised-thread.ts'
+import { storeThreadOptions } from '../threads/thread-script.ts'
+import type { LoadReport, LoadRequest } from './load-pipeline.ts'
+import type { FileRanges } from './load-plan.ts'
+
+const IDLE_MS = 30_000
+const WATCH_MS = 20
+/** A step is a stall if it takes this much longer than a multiple of the recent ones. */
+const STALL_MS = 40
+const STALL_FACTOR = 4
+/** Weight of a step in the average, and the most that it counts: a stall is no usual step. */
+const STEP_WEIGHT = 1 / 4
+const STEP_MS_MAX = 250
+
+/** Both reject when the thread fails. */
+export interface ThreadLoad {
+  readonly report: Promise<LoadReport>
+  /** Undefined if the thread stalls first. */
+  readonly reportOrStall: Promise<LoadReport | undefined>
+}
+
+interface Pending {
+  readonly report: Deferred<LoadReport>
+  readonly reportOrStall: Deferred<LoadReport | undefined>
+}
+
+/** Keeps the process alive only while it has loads. */
+export class LoadThread {
+  isRunning = true
+  readonly #worker: Worker
+  readonly #pending = new Map<number, Pending>()
+  /** Written by the thread. 0 until it has started. */
+  readonly #stepCount = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT))
+  readonly #idle: NodeJS.Timeout
+  readonly #watch: NodeJS.Timeout
+  #lastId = 0
+  #seenStepCount = 0
+  /** Of the current step. It is counted in timers, so a pause of the process adds little. */
+  #stepMs = 0
+  #usualStepMs = 0
+
+  constructor(script: URL) {
+    this.#worker = startThread(script, storeThreadOptions('loader'), (failure) => {
+      this.isRunning = false
+      clearTimeout(this.#idle)
+      for (const { report } of this.#pending.values()) {
+        report.reject(failure ?? new Error('it has ended'))
+      }
+      this.#pending.clear()
+    })
+    this.#worker.postMessage(this.#stepCount)
+    this.#worker.on('message', (report: LoadReport) => this.#onReport(report))
+    this.#idle = setTimeout(() => this.#endIfIdle(), IDLE_MS).unref()
+    this.#watch = setTimeout(() => this.#check(), WATCH_MS).unref()
+  }
+
+  get isStalled(): boolean {
+    const isLong = this.#stepMs >= STALL_MS + STALL_FACTOR * this.#usualStepMs
+    return isLong && this.#pending.size > 0 && !this.#hasStepped
+  }
+
+  load(files: readonly FileRanges[]): ThreadLoad {
+    const request: LoadRequest = { id: ++this.#lastId, files }
+    const report = deferred<LoadReport>()
+    const reportOrStall = deferred<LoadReport | undefined>()
+    report.promise.then(reportOrStall.resolve, reportOrStall.reject)
+    this.#worker.postMessage(request)
+    if (this.#pending.size === 0) {
+      this.#worker.ref()
+      this.#watch.refresh()
+    }
+    this.#pending.set(request.id, { report, reportOrStall })
+    return { report: report.promise, reportOrStall: reportOrStall.promise }
+  }
+
+  get #hasStepped(): boolean {
+    return Atomics.load(this.#stepCount, 0) !== this.#seenStepCount
+  }
+
+  #check(): void {
+    if (this.#hasStepped) {
+      this.#seenStepCount = Atomics.load(this.#stepCount, 0)
+      this.#usualStepMs += (Math.min(this.#stepMs, STEP_MS_MAX) - this.#usualStepMs) * STEP_WEIGHT
+      this.#stepMs = 0
+    } else if (this.#pending.size > 0 && this.#seenStepCount !== 0) this.#stepMs += WATCH_MS
+    if (this.#pending.size > 0) this.#watch.refresh()
+    if (!this.isStalled) return
+    for (const { reportOrStall } of this.#pending.values()) reportOrStall.resolve(undefined)
+  }
+
+  #onReport(report: LoadReport): void {
+    this.#pending.get(report.id)!.report.resolve(report)
+    this.#pending.delete(report.id)
+    if (this.#pending.size > 0) return
+    this.#worker.unref()
+    this.#idle.refresh()
+  }
+
+  #endIfIdle(): void {
+    if (this.#pending.size > 0) return
+    this.isRunning = false
+    void this.#worker.terminate()
+  }
+}
