@@ -31,7 +31,11 @@ export function cpuQuotaOf(folder: string, root: string): GroupLimit {
 /** In bytes; infinite without a limit. */
 export function memoryLimitOf(folder: string, root: string): GroupLimit {
   return lowestLimit({ folder, root, controller: 'memory' }, (read) => {
-    return ['memory.max', 'memory.high', 'memory.limit_in_bytes'].map((name) => Number(read(name)))
+    // A container sees only its own group. In version 1, that tells the limit of its parents.
+    const inherited = /^hierarchical_memory_limit (\d+)/m.exec(read('memory.stat'))?.[1]
+    return [...['memory.max', 'memory.high', 'memory.limit_in_bytes'].map(read), inherited].map(
+      Number,
+    )
   })
 }
 

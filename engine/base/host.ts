@@ -6,7 +6,7 @@
 import { availableParallelism, totalmem } from 'node:os'
 import { join } from 'node:path'
 import { allowedCpus, cpuQuotaOf, memoryLimitOf, textOf } from './control-groups.ts'
-import { MIB } from './units.ts'
+import { KIB, MIB } from './units.ts'
 
 /** A thread takes 10 to 20 MiB and a dozen descriptors: with all others, below a tenth of each. */
 const BYTES_PER_THREAD = 256 * MIB
@@ -47,16 +47,29 @@ export function usableCores(root = '/'): number {
 
 /** In bytes, with the page cache: the machine's, or the limit of its control groups. */
 export function usableMemory(root = '/'): number {
-  const read = () => Math.min(memoryLimitOf(join(root, 'proc/self'), root)[1], totalmem())
-  if (root !== '/') return read()
-  // Node knows the process's own group even where its permission model hides the files.
-  ownMemory ??= Math.min(read(), process.constrainedMemory() || Number.POSITIVE_INFINITY)
+  const limitOf = () => memoryLimitOf(join(root, 'proc/self'), root)[1]
+  if (root !== '/') return Math.min(limitOf(), totalmem())
+  if (ownMemory === undefined) {
+    // Node knows the process's own group even where its permission model hides the files. But in
+    // version 1, whose files always have a number, it takes a reservation for a limit.
+    const limitBytes = limitOf()
+    const knownBytes = Number.isFinite(limitBytes) ? limitBytes : process.constrainedMemory()
+    ownMemory = Math.min(knownBytes || Number.POSITIVE_INFINITY, totalmem())
+  }
   return ownMemory
 }
 
 /** As with `ulimit -v`. Reservations that usually cost nothing can then fail. */
 export function isAddressSpaceLimited(root = '/'): boolean {
   return Number.isFinite(softLimit('Max address space', root))
+}
+
+/** In bytes; infinite without a limit. The limit may change while the process runs. */
+export function freeAddressSpace(root = '/'): number {
+  const limitBytes = softLimit('Max address space', root) ?? Number.POSITIVE_INFINITY
+  if (!Number.isFinite(limitBytes)) return limitBytes
+  const usedKib = /^VmSize:\s*(\d+)/m.exec(textOf(root, 'proc/self/status'))?.[1]
+  return limitBytes - Number(usedKib ?? 0) * KIB
 }
 
 /**

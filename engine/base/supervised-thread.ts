@@ -1,8 +1,33 @@
 /** Starts the product's threads, and tells each owner once why its thread has ended. */
 import process from 'node:process'
 import { Worker, type WorkerOptions } from 'node:worker_threads'
+import { StoreError } from './errors.ts'
+import { freeAddressSpace } from './host.ts'
 import { closeGate, type LoadGate, withOwnGate } from './load-gate.ts'
 import { toError } from './realms.ts'
+import { MIB } from './units.ts'
+
+/** On x64, a thread of Node 20 or 24 reserves 590 MiB, most of it for compiled code. */
+const THREAD_ADDRESS_BYTES = 640 * MIB
+
+/** These may not have made their reservations yet. */
+const starting = new Set<Worker>()
+
+/**
+ * Decides on every thread without which the process can go on: V8 aborts the process if a new
+ * thread finds no address space, as under `ulimit -v`.
+ * @param spareBytes to leave for others
+ */
+export function hasRoomForThread(spareBytes = 0): boolean {
+  return freeAddressSpace() >= (starting.size + 1) * THREAD_ADDRESS_BYTES + spareBytes
+}
+
+/** @throws {StoreError} `STORE_WORKER_FAILED` unless {@link hasRoomForThread} */
+export function assertRoomForThread(): void {
+  if (hasRoomForThread()) return
+  const message = 'there is no address space for another thread: raise ulimit -v'
+  throw new StoreError('STORE_WORKER_FAILED', message)
+}
 
 /** Threads inherit the flags of the process, but none can load a file with `--input-type`. */
 export function threadFlags(): { execArgv?: string[] } {
@@ -36,10 +61,13 @@ export function startThread(
 ): Worker {
   const worker = withOwnGate((gate) => new GatedWorker(script, options, gate))
   let failure: Error | undefined
+  starting.add(worker)
+  worker.once('online', () => starting.delete(worker))
   worker.on('error', (error) => {
     failure = toError(error)
   })
   worker.on('exit', (code) => {
+    starting.delete(worker)
     onExit?.(failure ?? (code === 0 ? undefined : new Error(`exit code ${code}`)))
   })
   return worker

@@ -5,7 +5,7 @@ import { describeError } from '../../engine/base/errors.ts'
 import type { Closable } from '../../engine/base/lifecycle.ts'
 import { type Logger, silentLogger } from '../../engine/base/logger.ts'
 import { clearTimeout, performance, setTimeout } from '../../engine/base/real-timers.ts'
-import { startThread } from '../../engine/base/supervised-thread.ts'
+import { hasRoomForThread, startThread } from '../../engine/base/supervised-thread.ts'
 import { WebError } from './errors.ts'
 import type { FromWebWorker, ThreadServerOptions, ToWebWorker } from './thread-messages.ts'
 
@@ -88,6 +88,7 @@ export class WebThread implements Closable {
   #start(): void {
     this.#restart = undefined
     this.#startedMs = performance.now()
+    if (!hasRoomForThread()) return this.#ended('there is no address space for it: raise ulimit -v')
     const limits = { name: 'web', resourceLimits: { maxOldGenerationSizeMb: MEMORY_MIB_MAX } }
     const worker: Worker = startThread(SCRIPT, limits, (failure) => {
       if (this.#worker === worker) this.#ended(failure ?? 'exit code 0')

@@ -4,7 +4,7 @@
  */
 import { resolve } from 'node:path'
 import { StoreError } from '../../engine/base/errors.ts'
-import { runThread } from '../../engine/base/supervised-thread.ts'
+import { assertRoomForThread, runThread } from '../../engine/base/supervised-thread.ts'
 import { I64_BYTES } from '../../engine/base/units.ts'
 import type { StoreLayout } from '../../engine/file/store-layout.ts'
 import { threadScript } from '../threads/thread-script.ts'
@@ -61,6 +61,7 @@ export async function backUpStore(
 async function runBackup(setup: BackupSetup, options: StoreBackupOptions): Promise<BackupOutcome> {
   const { writer, onProgress } = options
   let outcome: BackupOutcome | undefined
+  assertRoomForThread()
   await runThread(threadScript('backup/backup-worker'), setup, (message: FromBackup) => {
     switch (message.kind) {
       case 'end-wanted':

@@ -130,6 +130,7 @@ export class QueryPool {
       await nextTurn()
       return lookUpInMemory(files, (inMemory) => lookUp(inMemory, task))
     }, warm)
-    return end === undefined ? this.#thread.run(task) : end.found
+    if (end !== undefined) return end.found
+    return this.#thread.canRun ? this.#thread.run(task) : lookUp(files, task)
   }
 }

@@ -4,7 +4,7 @@
  */
 import { describeError, StoreError, type StoreErrorCode } from '../../engine/base/errors.ts'
 import type { Logger } from '../../engine/base/logger.ts'
-import { runThread } from '../../engine/base/supervised-thread.ts'
+import { hasRoomForThread, runThread } from '../../engine/base/supervised-thread.ts'
 import { MIB } from '../../engine/base/units.ts'
 import type { StoreLayout } from '../../engine/file/store-layout.ts'
 import type { ScannedRuns } from '../../engine/log/log-run.ts'
@@ -44,6 +44,7 @@ export async function recoverAside(
   const { layout, plan } = prepared
   const { first, durableOffset } = plan.scan.range
   if (!plan.findings.wasAborted || durableOffset - first < LOG_BYTES_MIN) return prepared
+  if (!hasRoomForThread()) return prepared
   try {
     const repaired = await runRecovery({ layout, config, plan, known }, logger)
     return { ...prepared, plan: { ...plan, repaired } }

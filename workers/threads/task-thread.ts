@@ -2,7 +2,11 @@ import { closeSync, openSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import type { Piscina } from 'piscina'
 import { type Deferred, deferred } from '../../engine/base/deferred.ts'
-import { threadFlags } from '../../engine/base/supervised-thread.ts'
+import {
+  assertRoomForThread,
+  hasRoomForThread,
+  threadFlags,
+} from '../../engine/base/supervised-thread.ts'
 
 /**
  * Runs tasks in a thread that starts on demand and ends when it is idle. A thread that fails, also
@@ -23,7 +27,13 @@ export class TaskThread<Task, Result> {
     this.#idleMs = idleMs
   }
 
+  /** Whether the thread runs, or has room to start. */
+  get canRun(): boolean {
+    return this.#hasThread || hasRoomForThread()
+  }
+
   async run(task: Task): Promise<Result> {
+    if (!this.#hasThread) assertRoomForThread()
     this.#pool ??= this.#open()
     const result = deferred<Result>()
     this.#running.add(result)
@@ -36,6 +46,10 @@ export class TaskThread<Task, Result> {
     // Piscina would terminate a thread that is still loading, which can abort the process.
     await Promise.allSettled([...this.#running].map(({ promise }) => promise))
     await Promise.all([this.#pool?.close(), this.#destroyed])
+  }
+
+  get #hasThread(): boolean {
+    return this.#pool !== undefined && this.#pool.threads.length > 0
   }
 
   #open(): Piscina<Task, Result> {

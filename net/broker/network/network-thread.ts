@@ -5,7 +5,7 @@ import type { Worker } from 'node:worker_threads'
 import { deferred } from '../../../engine/base/deferred.ts'
 import { describeError } from '../../../engine/base/errors.ts'
 import { nextTick, setTimeout } from '../../../engine/base/real-timers.ts'
-import { startThread } from '../../../engine/base/supervised-thread.ts'
+import { assertRoomForThread, startThread } from '../../../engine/base/supervised-thread.ts'
 import { openPipe } from '../../../engine/file/posix.ts'
 import { storeThreadOptions } from '../../../workers/threads/thread-script.ts'
 import type { RequestScanner } from '../../protocol/scanner/request-scanner.ts'
@@ -85,6 +85,7 @@ export class NetworkThread implements SocketThread, InputSource, ThreadLoad {
     this.#reports = new ChannelReader(channels.reports)
     this.#host = host
     try {
+      assertRoomForThread()
       const [commandPipe, reportPipe] = [this.#openPipe(), this.#openPipe()]
       const setup: ThreadSetup = { name, ...channels, commandPipe, reportPipe }
       const options = { ...storeThreadOptions(name), workerData: setup }

@@ -76,3 +76,37 @@ test('a broker without address space for the scrub thread keeps running', async 
   await expect.poll(send).toBe(0)
   expect((await server.stop()).exitCode).toBe(0)
 }, 60_000)
+
+test('without address space for another thread, reads work and other uses fail', async () => {
+  using folder = temporaryFolder()
+  const module = join(folder.path, 'program.mjs')
+  const from = (path: string) => JSON.stringify(new URL(`../../../${path}`, import.meta.url).href)
+  const lines = [
+    "import { execFileSync } from 'node:child_process'",
+    "import { readFileSync } from 'node:fs'",
+    `import { openStore } from ${from('workers/index.js')}`,
+    `import { loader } from ${from('workers/read/loader.js')}`,
+    `import { TaskThread } from ${from('workers/threads/task-thread.js')}`,
+    `import { WebThread } from ${from('net/web/web-thread.js')}`,
+    `const store = await openStore(${JSON.stringify(join(folder.path, 'store'))}, { size: 'small' })`,
+    "await store.append({ topic: 'T', body: 'paid', keys: ['key'] })",
+    "await store.query('T', 'key')",
+    'await store.flush()',
+    "const usedKib = /VmSize:\\s*(\\d+)/.exec(readFileSync('/proc/self/status', 'utf8'))[1]",
+    `const limit = '--as=' + (usedKib * ${KIB} + ${400 * MIB})`,
+    "execFileSync('prlimit', ['--pid=' + process.pid, '--core=0', limit])",
+    `await loader.load([{ path: process.execPath, ranges: [0, ${8 * MIB}] }])`,
+    'const results = await Promise.allSettled([',
+    `  store.backup(${JSON.stringify(join(folder.path, 'copy'))}),`,
+    '  new TaskThread(new URL(import.meta.url), 1000).run(0),',
+    "  new WebThread().serve({ host: '127.0.0.1', port: 0 }),",
+    '])',
+    "console.log(results.map(({ reason }) => reason.code).join(' '))",
+    'await store.close()',
+  ]
+  writeFileSync(module, lines.join('\n'))
+  expect(await runAgena([], { module })).toMatchObject({
+    exitCode: 0,
+    stdout: 'STORE_IO_FAILED STORE_WORKER_FAILED WEB_THREAD_FAILED\n',
+  })
+})

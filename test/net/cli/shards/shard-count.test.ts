@@ -32,6 +32,16 @@ test.each([
     3,
     300 * MIB,
   ],
+  [
+    'the limit of a hidden parent in version 1',
+    {
+      'proc/self/cgroup': '5:memory:/tasks/one/broker\n',
+      'sys/fs/cgroup/memory/memory.limit_in_bytes': '9223372036854771712\n',
+      'sys/fs/cgroup/memory/memory.stat': `cache 0\nhierarchical_memory_limit ${300 * MIB}\n`,
+    },
+    6,
+    300 * MIB,
+  ],
 ])('the usable resources with %s', (_, files, cores, memoryBytes) => {
   using root = temporaryFolder('limits')
   const all = { 'proc/self/status': 'Cpus_allowed_list:\t0-3,8,10\n', ...files }
