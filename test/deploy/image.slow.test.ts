@@ -48,6 +48,15 @@ test.each([
   expect((await check()).exitCode).toBe(1)
 })
 
+test('a benchmark in the container leaves the addresses of its health check alone', async () => {
+  using folder = temporaryFolder('image')
+  const path = join(folder.path, 'addresses')
+  const words = 'bench run --only latency --rate 100 --rounds 1 --duration 1s --warmup 1s --quiet'
+  const container = { cwd: folder.path, env: { AGENA_ADDRESS_FILE: path } }
+  expect((await runAgena(words.split(' '), container)).exitCode).toBe(0)
+  expect(existsSync(path)).toBe(false)
+})
+
 function publishing(cwd: string, port: number, more: Record<string, string> = {}): AgenaProcess {
   const env = { AGENA_CONSOLE_HOST: '0.0.0.0', AGENA_CONSOLE_PORT: String(port), ...more }
   return new AgenaProcess(STANDALONE, { cwd, env })

@@ -26,6 +26,8 @@ export function startChild(
 ): Child {
   const child = fork(module, words, {
     detached: true,
+    // That file belongs to the servers of the container in which the benchmark runs.
+    env: { ...process.env, AGENA_ADDRESS_FILE: undefined },
     serialization: 'advanced',
     stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
   })
