@@ -4,6 +4,7 @@ import { LoadError } from '../load/errors.ts'
 import type { LatencySummary, SecondP99 } from '../load/latency-log.ts'
 import type { Host } from './host/host-description.ts'
 import type { HostLimits } from './host/host-limits.ts'
+import type { SlowPath } from './host/slow-paths.ts'
 import type { Usage } from './host/usage-meter.ts'
 
 export const RESULTS_FORMAT = 'agena-bench-run/1'
@@ -17,6 +18,8 @@ export interface RunResults {
   readonly host: Host
   /** Undefined when the brokers run on other hosts. */
   readonly limits: HostLimits | undefined
+  /** Undefined then too, and in the files of releases up to 0.5.0. */
+  readonly slowPaths?: readonly SlowPath[] | undefined
   /** Undefined when only the host or the log library was measured. */
   readonly target: TargetDescription | undefined
   readonly load: LoadDescription

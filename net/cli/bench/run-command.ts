@@ -20,6 +20,7 @@ import { withCleanup } from './cleanup.ts'
 import { Findings } from './findings.ts'
 import { describeHost } from './host/host-description.ts'
 import { measureHostLimits } from './host/host-limits.ts'
+import { type SlowPath, slowPathsOf } from './host/slow-paths.ts'
 import { Recorder } from './recorder.ts'
 import { htmlPage } from './report/html-page.ts'
 import { reportText } from './report/report.ts'
@@ -49,6 +50,7 @@ export async function runBenchmark(options: RunOptions): Promise<void> {
   const recorder = new Recorder(options.quiet === true ? undefined : process.stderr)
   const findings = new Findings()
   const warnings: string[] = []
+  let ownSlowPaths: SlowPath[] | undefined
   const warn = (text: string): void => {
     warnings.push(text)
     recorder.log(`warning: ${text}`)
@@ -56,7 +58,8 @@ export async function runBenchmark(options: RunOptions): Promise<void> {
   const report = async (failure?: RunFailure): Promise<void> => {
     const measurements = findings.measurements()
     if (measurements === undefined) return
-    const measured = { ...about, ...measurements, failure }
+    const slowPaths = measurements.target?.isLocal === false ? undefined : ownSlowPaths
+    const measured = { ...about, ...measurements, slowPaths, failure }
     const results = { ...measured, warnings: [...warnings, ...warningsOf(measured)] }
     await publish(results, out, options)
   }
@@ -64,6 +67,7 @@ export async function runBenchmark(options: RunOptions): Promise<void> {
     await withCleanup((cleanup) => {
       const directory = mkdtempSync(join(options.data, '.agena-bench-'))
       cleanup.add(() => rmSync(directory, { recursive: true, force: true }))
+      ownSlowPaths = slowPathsOf(directory)
       const generatorCount = options.generators ?? generatorCountOf(options, about.host.cores)
       const run = { options, directory, generatorCount, recorder, findings, cleanup, warn }
       return measure(run, workload)

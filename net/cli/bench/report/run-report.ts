@@ -21,6 +21,7 @@ export function runReport(results: RunResults): Report {
       ...sweepSections(results),
       ...scenarioSections(results),
       ...limitSections(results),
+      ...slowPathSections(results),
       ...sectionOf('Setup', [{ kind: 'facts', items: [...setupOf(results), ...loadsOf(results)] }]),
     ],
   }
@@ -188,6 +189,12 @@ function limitSections(results: RunResults): Section[] {
     'host alone accounts for. It can exceed 100 % where the speed of the host varies.'
   const table = { head: ['limit', 'host', 'share', 'reached'], rows, textColumns: [0, 3] }
   return sectionOf('Limits of the host', [{ kind: 'table', table, note: text }], true)
+}
+
+function slowPathSections({ slowPaths = [] }: RunResults): Section[] {
+  const items = slowPaths.map(({ name, effect, remedy }): Labelled => [name, `${effect} ${remedy}`])
+  if (items.length === 0) return []
+  return sectionOf('Fast paths that this host lacks', [{ kind: 'facts', items }], true)
 }
 
 function dateOf({ date }: RunResults): string {

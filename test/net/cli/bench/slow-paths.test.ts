@@ -1,0 +1,16 @@
+import { readdirSync } from 'node:fs'
+import { expect, test } from 'vitest'
+import { slowPathsOf } from '../../../../net/cli/bench/host/slow-paths.ts'
+import { lyingHints } from '../../../helpers/lying-hints.ts'
+import { isPortableRun } from '../../../helpers/portable-run.ts'
+import { SeededRandom } from '../../../helpers/seeded-random.ts'
+import { temporaryFolder } from '../../../helpers/temporary-folder.ts'
+
+test('names what a host lacks, and leaves no file', () => {
+  using folder = temporaryFolder('slow-paths')
+  using _hints = lyingHints(new SeededRandom(), 'not in memory')
+  const names = slowPathsOf(folder.path).map(({ name }) => name)
+  expect(names).toContain(isPortableRun ? 'native file access' : 'mincore')
+  expect(names).not.toContain('RWF_NOWAIT')
+  expect(readdirSync(folder.path)).toEqual([])
+})
