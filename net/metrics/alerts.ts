@@ -19,6 +19,10 @@ const BROKER = '{{ $labels.node_id }}'
 const INSTANCE = '{{ $labels.instance }}'
 /** A name server has no name. */
 const SERVER = '{{ or $labels.node_id $labels.instance }}'
+/** A server that is down; without a target, its release. */
+const TARGET = '{{ or $labels.instance $labels.job }}'
+/** In Kubernetes, several releases may have the same names of cluster and broker. */
+const RELEASE = 'namespace, app_kubernetes_io_instance'
 
 /** Slaves export the same offsets as their master, so a sum would count each message again. */
 export const ON_MASTERS = 'unless on (job, instance) agena_replication_master == 0'
@@ -31,9 +35,21 @@ function active(name: string): string {
   return `last_over_time(ALERTS{alertname="${name}"}[1d])`
 }
 
-/** Only targets that had this series in the last day: this Prometheus may watch others, too. */
+/**
+ * Only targets that had this series in the last day: this Prometheus may watch others, too. A pod's
+ * successor has its name, but another address, or none while it waits for a node or a volume. That
+ * looks the same as a removal, so it counts only when no pod of a release is left, and for an hour.
+ */
 function down(name: string, series: string): string {
-  return `up == 0 and on (job, instance) (last_over_time(${series}[1d]) or ${active(name)})`
+  const known = `(last_over_time(${series}[1d]) or ${active(name)})`
+  const release = `job, ${RELEASE}`
+  return (
+    `up == 0 and on (job, instance) ${known} ` +
+    `or up{pod!=""} == 0 and on (job, namespace, pod) ${known} ` +
+    `or group by (${release}) (last_over_time(${series}[1h]) ` +
+    'and on (job, instance) last_over_time(up{pod!=""}[1h])) ' +
+    `unless on (${release}) up`
+  )
 }
 
 type HealthAlert = (typeof HEALTH_CODES)[HealthCode]['alert']
@@ -71,7 +87,7 @@ const RULES = [
     ...ofHealth('BrokerDown', down('BrokerDown', 'rocketmq_broker_permission')),
     duration: '1m',
     severity: 'critical',
-    summary: 'the broker at {{ $labels.instance }} is down',
+    summary: `the broker at ${TARGET} is down`,
   },
   {
     ...ofHealth('ShardDown', 'agena_shard_up == 0'),
@@ -165,7 +181,7 @@ const RULES = [
     expression: down('NameServerDown', 'agena_ready{node_type="namesrv"}'),
     duration: '2m',
     severity: 'warning',
-    summary: `the name server at ${INSTANCE} is down`,
+    summary: `the name server at ${TARGET} is down`,
     action: remedyOf('SERVER_UNREACHABLE'),
   },
   {
@@ -376,7 +392,10 @@ const RULES = [
   },
 ] as const satisfies readonly Alert[]
 
-export const ALERTS: readonly Alert[] = RULES
+/** Wherever a rule groups or joins by cluster, it does so within a release. */
+export const ALERTS: readonly Alert[] = RULES.map((rule) => {
+  return { ...rule, expression: rule.expression.replaceAll('(cluster,', `(${RELEASE}, cluster,`) }
+})
 
 export function alertOf(code: HealthCode): Alert {
   // This does not compile while a code names an alert without a rule.

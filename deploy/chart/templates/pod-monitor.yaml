@@ -10,6 +10,8 @@ spec:
   selector:
     matchLabels:
       {{- include "agena.selector" (list $ $component) | nindent 6 }}
+  # The alerts tell releases apart by this label.
+  podTargetLabels: [app.kubernetes.io/instance]
   podMetricsEndpoints:
     - port: metrics
 {{- end }}

@@ -43,6 +43,11 @@ const REPLICAS = `agena_replication_total_replicas${FIRST}`
 const TIER_LAG = `agena_tier_lag_seconds${FIRST}`
 const READY = `agena_ready${FIRST}`
 const ELECTIONS = `agena_replication_elections_total${FIRST}`
+const POD = 'job="agena", namespace="shop", pod="broker-0"'
+const REPLACED_POD = {
+  [`up{${POD}, instance="old:5557"}`]: '1 1 1 stale',
+  [`rocketmq_broker_permission{${POD}, instance="old:5557"}`]: '6 6 6 stale',
+}
 
 function problem(check: string, code: string, values: string) {
   return {
@@ -86,6 +91,35 @@ export const ALERT_CASES: readonly AlertCase[] = [
     summary: 'the broker at b:5557 is down',
     labels: { job: 'agena', instance: 'b:5557' },
   },
+  {
+    name: 'BrokerDown',
+    series: { ...REPLACED_POD, [`up{${POD}, instance="new:5557"}`]: '_x3 0x20' },
+    at: 10,
+    summary: 'the broker at new:5557 is down',
+    labels: { job: 'agena', namespace: 'shop', pod: 'broker-0', instance: 'new:5557' },
+  },
+  {
+    name: 'BrokerDown',
+    series: { ...REPLACED_POD, 'up{job="agena", namespace="other", pod="broker-0"}': '1x20' },
+    at: 10,
+    summary: 'the broker at agena is down',
+    labels: { job: 'agena', namespace: 'shop' },
+  },
+  {
+    name: 'BrokerDown',
+    series: { ...REPLACED_POD, [`up{${POD}, instance="new:5557"}`]: '_x3 1x20' },
+    at: 10,
+  },
+  ...['namespace', 'app_kubernetes_io_instance'].map((release) => ({
+    name: 'NoMaster',
+    series: {
+      [`agena_replication_master{${BROKER}, ${release}="shop"}`]: '0x20',
+      [`agena_replication_master{${BROKER}, ${release}="other"}`]: '1x20',
+    },
+    at: 5,
+    summary: 'b has no master, so sends fail',
+    labels: { ...ON_BROKER, [release]: 'shop' },
+  })),
   {
     name: 'BrokerNotReady',
     series: {
