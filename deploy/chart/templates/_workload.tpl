@@ -29,7 +29,7 @@ spec:
     {{- $selector | nindent 4 }}
   ports:
     {{- range (fromYaml .container).ports }}
-    - { name: {{ .name }}, port: {{ .containerPort }} }
+    - { name: {{ .name }}, port: {{ .containerPort }}{{ if hasPrefix "grpc" .name }}, appProtocol: tcp{{ end }} }
     {{- end }}
 ---
 apiVersion: policy/v1

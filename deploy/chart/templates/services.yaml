@@ -59,6 +59,10 @@ spec:
     - name: {{ $name }}
       port: {{ $port }}
       targetPort: {{ $name }}
+      {{- /* By its name, Istio would take the port for plaintext, but Apache's clients use TLS. */}}
+      {{- if hasPrefix "grpc" $name }}
+      appProtocol: tcp
+      {{- end }}
       {{- if eq $type "NodePort" }}
       {{- include "agena.checkNodePort" (list $.root (printf "%s-%s" (include "agena.name" $.root) $.suffix) $port) }}
       nodePort: {{ $port }}
