@@ -14,6 +14,9 @@ export interface DescribedNameServerOptions extends Options {
   /** Further ports as `name:port`, separated by `;` in a file. Their clients get the address that a broker advertises for this name. RocketMQ does not have this setting.
    *  @default none */
   readonly listeners?: Options['listeners']
+  /** IP addresses and networks of the load balancers that may name their clients with the PROXY protocol. Each can claim any address.
+   *  @default [] */
+  readonly proxyProtocolHosts?: Options['proxyProtocolHosts']
   /** Closes a connection after this time without traffic, in milliseconds.
    *  @default 120000 */
   readonly idleMs?: Options['idleMs']

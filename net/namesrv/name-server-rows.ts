@@ -1,4 +1,4 @@
-import { flag, logFormat, logLevel, oneOf, port } from '../settings/kinds.ts'
+import { addressRanges, flag, logFormat, logLevel, oneOf, port } from '../settings/kinds.ts'
 import { fixed, live } from '../settings/rows.ts'
 import {
   expectedGroups,
@@ -20,6 +20,9 @@ export const NAME_SERVER_ROWS = {
   /** Further ports as `name:port`, separated by `;` in a file. Their clients get the address that a
    *  broker advertises for this name. RocketMQ does not have this setting. */
   listeners: fixed(listeners, undefined),
+  /** IP addresses and networks of the load balancers that may name their clients with the PROXY
+   *  protocol. Each can claim any address. */
+  proxyProtocolHosts: live(addressRanges, []),
   /** Closes a connection after this time without traffic, in milliseconds. */
   idleMs: fixed(seconds, 120_000, 'serverChannelMaxIdleTimeSeconds'),
   /** File of the KV configs, read at start and written with every change.

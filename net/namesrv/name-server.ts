@@ -41,6 +41,8 @@ interface Resources {
  * every broker registers with all of them. Only the KV configs survive a restart.
  */
 export class NameServer extends Lifecycle {
+  /** @internal Replaced to follow the setting of a broker in the same process. */
+  proxyHosts = (): readonly string[] => this.config.proxyProtocolHosts
   readonly #context: NameServerContext
   readonly #client: RemotingClient
   readonly #startedMs = performance.now()
@@ -178,7 +180,7 @@ export class NameServer extends Lifecycle {
         for (const departure of departures) this.#departed(departure, 'its connection is gone')
       },
     }
-    const options = { host, idleMs, logger, tls }
+    const options = { host, idleMs, logger, tls, proxyHosts: () => this.proxyHosts() }
     try {
       this.#servers.push(await RemotingServer.listen({ ...options, port }, routes))
       for (const listener of listeners.flatMap((text) => parseListener(text) ?? [])) {

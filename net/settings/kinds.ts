@@ -1,5 +1,6 @@
 /** Kinds of settings: their type, their text in Java's properties, and their allowed values. */
 import { LOG_LEVELS, type LogFormat, type LogLevel } from '../../engine/base/logger.ts'
+import { isAddressRange } from '../remoting/address-ranges.ts'
 
 /** One kind of value. */
 export interface Kind<Value = unknown> {
@@ -126,3 +127,8 @@ export function inUnitsOf(unit: number, kind: Kind<number>): Kind<number> {
     write: (value) => String(Math.ceil(value / unit)),
   }
 }
+
+export const addressRanges = listOf(
+  'IP addresses or networks such as 10.0.0.0/8, separated by ;',
+  (item) => isAddressRange(String(item)),
+)

@@ -33,6 +33,7 @@ export function startOwnNameServer(options: OwnNameServerOptions): Promise<NameS
     port,
     listeners,
     tls: config.tls,
+    proxyProtocolHosts: config.proxyProtocolHosts,
     kvConfigPath: kvConfigPathOf(config),
     logger,
     logFormat,

@@ -175,6 +175,7 @@ async function start(options: StandaloneOptions, data?: Closable): Promise<Stand
       networkThreads: config.networkThreads === 'auto' ? 0 : config.networkThreads,
     }
     broker = await Broker.start({ ...config, namesrvAddresses, ...modest }, extras)
+    nameServer.proxyHosts = () => (broker?.config ?? config).proxyProtocolHosts
     await keepKvConfigsIn([config], nameServer, logger)
     return new Standalone(nameServer, broker, data)
   } catch (error) {

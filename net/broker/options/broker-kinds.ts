@@ -3,7 +3,6 @@ import { parseAdvertisedAddress } from '../../protocol/advertised-address.ts'
 import { parseAdvertisedGrpcAddress } from '../../protocol/grpc-port.ts'
 import { type Credentials, NO_CREDENTIALS } from '../../protocol/request-signature.ts'
 import { isAddress } from '../../remoting/address.ts'
-import { isAddressRange } from '../../remoting/address-ranges.ts'
 import { isAddressServer } from '../../remoting/address-server.ts'
 import {
   anyCase,
@@ -62,11 +61,6 @@ export const advertised = listOf(
 export const advertisedGrpc = listOf(
   'endpointHost=host:port, several of them separated by ;',
   (item) => parseAdvertisedGrpcAddress(String(item)) !== undefined,
-)
-
-export const addressRanges = listOf(
-  'IP addresses or networks such as 10.0.0.0/8, separated by ;',
-  (item) => isAddressRange(String(item)),
 )
 
 /** Labels of metrics. */

@@ -3,6 +3,7 @@ import { TIMER_LOG_FILE_BYTES, TIMER_SLOT_COUNT } from '../../../engine/format/t
 import { NO_CREDENTIALS } from '../../protocol/request-signature.ts'
 import { TRACE_TOPIC } from '../../protocol/system-topics.ts'
 import {
+  addressRanges,
   flag,
   logFormat,
   logLevel,
@@ -19,7 +20,6 @@ import {
   account,
   addresses,
   addressOrNone,
-  addressRanges,
   advertised,
   advertisedGrpc,
   flagOrEmpty,

@@ -102,6 +102,7 @@ test('settings are listed as Java lists them', () => {
     'needWaitForService=false',
     'notifyMinBrokerIdChanged=false',
     'orderMessageEnable=false',
+    'proxyProtocolHosts=',
     'returnOrderTopicConfigToBroker=true',
     'scanNotActiveBrokerInterval=5000',
     'serverChannelMaxIdleTimeSeconds=120',
