@@ -1,7 +1,7 @@
 /** HEART_BEAT (34), UNREGISTER_CLIENT (35), CHECK_CLIENT_CONFIG (46). */
 
 import { withDefault as headerDefault, optional, required } from './header-table.ts'
-import type { ShapeOf } from './json-shape.ts'
+import type { JsonShape, ShapeOf } from './json-shape.ts'
 import {
   boolean,
   int32,
@@ -31,15 +31,38 @@ export const SubscriptionData = object({
 })
 export type SubscriptionData = ShapeOf<typeof SubscriptionData>
 
+/** The name of a constant of Java's enum. The C++ client sends its ordinal instead. */
+function enumName(names: readonly string[], fallback: string): JsonShape<string> {
+  const name = withDefault(text, fallback)
+  return {
+    ...name,
+    read(value, path) {
+      const given = name.read(value, path)
+      return (/^\d+$/.test(given) ? names[Number(given)] : undefined) ?? given
+    },
+  }
+}
+
+const STARTS = [
+  'CONSUME_FROM_LAST_OFFSET',
+  'CONSUME_FROM_LAST_OFFSET_AND_FROM_MIN_WHEN_BOOT_FIRST',
+  'CONSUME_FROM_MIN_OFFSET',
+  'CONSUME_FROM_MAX_OFFSET',
+  'CONSUME_FROM_FIRST_OFFSET',
+  'CONSUME_FROM_TIMESTAMP',
+]
+const CONSUME_TYPES = ['CONSUME_ACTIVELY', 'CONSUME_PASSIVELY', 'CONSUME_POP']
+const MESSAGE_MODELS = ['BROADCASTING', 'CLUSTERING']
+
 /** Java: ConsumerData. */
 export const ConsumerData = object({
   /** CONSUME_FROM_LAST_OFFSET, CONSUME_FROM_FIRST_OFFSET or CONSUME_FROM_TIMESTAMP. */
-  consumeFromWhere: withDefault(text, 'CONSUME_FROM_LAST_OFFSET'),
+  consumeFromWhere: enumName(STARTS, 'CONSUME_FROM_LAST_OFFSET'),
   /** CONSUME_PASSIVELY (push), CONSUME_ACTIVELY (pull) or CONSUME_POP. */
-  consumeType: withDefault(text, 'CONSUME_PASSIVELY'),
+  consumeType: enumName(CONSUME_TYPES, 'CONSUME_PASSIVELY'),
   groupName: text,
   /** CLUSTERING or BROADCASTING. */
-  messageModel: withDefault(text, 'CLUSTERING'),
+  messageModel: enumName(MESSAGE_MODELS, 'CLUSTERING'),
   subscriptionDataSet: list(SubscriptionData),
   unitMode: boolean,
 })
