@@ -20,6 +20,7 @@ import { Durability } from './base/durability.ts'
 import { MessageWriter } from './base/message-writer.ts'
 import type { RequestGate } from './base/request-gate.ts'
 import type { ClientRegistry } from './clients/client-registry.ts'
+import { GroupConflicts } from './clients/group-conflicts.ts'
 import { openClients } from './clients/open-clients.ts'
 import type { GroupMember } from './failover/group-member.ts'
 import { ConsumerFilters } from './filter/consumer-filters.ts'
@@ -93,6 +94,7 @@ export interface BrokerContext extends BrokerSurroundings {
   readonly filters: ConsumerFilters
   /** The connected producers and consumers. */
   readonly clients: ClientRegistry
+  readonly conflicts: GroupConflicts
   readonly stats: BrokerStats
   /** Counts the unconsumed messages that groups lose. */
   readonly retention: Retention
@@ -134,7 +136,8 @@ export function openContext(
   const groups = new SubscriptionGroups(directory, mayCreateGroup, logger, names, config.enableLmq)
   const offsets = new ConsumerOffsets(directory, logger, store.layout.work, store)
   const filters = new ConsumerFilters(directory, logger)
-  const clients = openClients({ config, groups, filters, logger }, onSubscriptionChange)
+  const conflicts = new GroupConflicts({ groups, logger })
+  const clients = openClients({ config, conflicts, groups, filters, logger }, onSubscriptionChange)
   const stats = new BrokerStats({
     clusterName: config.clusterName,
     isSystemTopic: (topic) => topics.isSystem(topic),
@@ -184,6 +187,7 @@ export function openContext(
     config,
     nameServers,
     clients,
+    conflicts,
     stats,
     retention,
   }

@@ -236,6 +236,7 @@ export class BrokerParts implements Closable {
     const pulls = openPulls({ ...context, positions, advice: this.#advice, polls: this.#polls })
     return [
       clients,
+      context.conflicts,
       { routes: clientRoutes(context) },
       { routes: groupQueryRoutes(clients) },
       { routes: clientCallRoutes(context) },

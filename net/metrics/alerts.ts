@@ -1,4 +1,5 @@
 /** The rules that `/metrics/alerts.yml` gives to Prometheus. */
+import { ConflictKind } from '../protocol/group-conflicts.ts'
 import { HEALTH_CODES, type HealthCode, remedyOf } from '../protocol/health-codes.ts'
 
 export interface Alert {
@@ -80,6 +81,11 @@ function notReady(servers: string): string {
     `agena_health_problem{${servers}, check!="tier", code!~"${others}"} ` +
     'and on (job, instance, node_id) agena_ready == 0'
   )
+}
+
+/** Every broker of a group sees the same conflict. */
+function conflicts(kind: string): string {
+  return `max by (cluster, consumer_group) (agena_consumer_group_conflict{kind="${kind}"})`
 }
 
 const RULES = [
@@ -336,6 +342,22 @@ const RULES = [
     severity: 'critical',
     summary: `${GROUP} has no consumer, and a lag of {{ $value | printf "%.0f" }} on ${TOPIC}`,
     action: 'Start its consumers, or delete the group if it is unused.',
+  },
+  {
+    name: 'SubscriptionsDiffer',
+    expression: conflicts(ConflictKind.SUBSCRIPTIONS),
+    duration: '5m',
+    severity: 'critical',
+    summary: `the consumers of ${GROUP} have different subscriptions, so they miss messages`,
+    action: 'agena admin consumerConnection names them. Give each kind of consumer its own group.',
+  },
+  {
+    name: 'ClientIdShared',
+    expression: conflicts(ConflictKind.CLIENT_ID),
+    duration: '2m',
+    severity: 'warning',
+    summary: `two consumers of ${GROUP} have one client id, so they get the same messages`,
+    action: 'agena admin consumerConnection names them. Give each a unique instance name.',
   },
   {
     name: 'UnconsumedMessagesAtRisk',

@@ -239,6 +239,14 @@ export const LOSS_RISKS: Table = {
   ],
 }
 
+/** Only for groups with such a conflict, see `net/protocol/group-conflicts.ts`. */
+export const GROUP_CONFLICTS: Table = {
+  labels: ['consumer_group', 'kind'],
+  columns: [
+    gauge('agena_consumer_group_conflict', '1 while members differ, or share a client id.'),
+  ],
+}
+
 /** What consumers tell about themselves once a minute. */
 export const CONSUMERS: Table = {
   labels: ['consumer_group', 'topic'],
@@ -402,6 +410,7 @@ export const TABLES: readonly Table[] = [
   PROCESS,
   REGISTRATIONS,
   CONTROLLER,
+  GROUP_CONFLICTS,
 ]
 
 /** Whether Prometheus accepts this word as the name of one more label on every series. */

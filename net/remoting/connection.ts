@@ -9,6 +9,8 @@ export interface Connection extends Peer {
   readonly unsentBytes: number
   /** Number of calls that wait for a response. */
   readonly pendingCount: number
+  /** @internal Grows while the peer sends frames. */
+  readonly frameCount: number
 
   /**
    * Sends a response, or a request without waiting for an answer. The body belongs to the

@@ -253,6 +253,11 @@ export class SocketConnection
     this.send(markOneway(request), true)
   }
 
+  /** @internal */
+  get frameCount(): number {
+    return this.#frameCount
+  }
+
   deferResponse(): void {
     this.#deferredCount += 1
   }

@@ -1,12 +1,14 @@
 /**
  * The connected producers and consumers by their groups (Java: ConsumerManager, ProducerManager).
  */
+
 import type { ConsumerData, SubscriptionData } from '../../protocol/heartbeat.ts'
 import { RemotingError } from '../../remoting/errors.ts'
 import type { Peer } from '../../remoting/peer.ts'
 import type { Capability } from '../base/capability.ts'
 import type { ClientMember } from './client-member.ts'
 import { ConsumerGroupInfo } from './consumer-group-info.ts'
+import { textOf } from './member-subscriptions.ts'
 
 /** Silent clients are noticed late by at most this part of the time that they have. */
 const CHECKS_PER_EXPIRY = 12
@@ -16,7 +18,7 @@ export type GroupChangeListener = (group: ConsumerGroupInfo) => void
 
 /**
  * Called when a member sent its subscriptions or left the group. `changedTopics` are those of which
- * the group now wants other messages.
+ * the group or that member now wants other messages.
  */
 export type SubscriptionsListener = (
   group: ConsumerGroupInfo,
@@ -150,9 +152,13 @@ export class ClientRegistry implements Capability {
 
   unregisterConsumer(groupName: string, connection: Peer): void {
     const group = this.#consumers.get(groupName)
-    if (group?.leave(connection) !== true) return
+    if (group?.has(connection) !== true) return
+    const before = group.subscriptions
+    group.leave(connection)
+    // Waiting pulls are checked again when they are told of the change.
+    this.#version += 1
     if (group.isEmpty) this.#consumers.delete(groupName)
-    else this.#onSubscriptions?.(group, [])
+    else this.#onSubscriptions?.(group, refilteredTopics(before, group.subscriptions))
     this.#memberships.get(connection)?.consumerGroups.delete(groupName)
     this.#groupChanged(group)
   }
@@ -228,13 +234,20 @@ export class ClientRegistry implements Capability {
     member: ClientMember,
     subscriptions: readonly SubscriptionData[],
   ): boolean {
-    const changedTopics: string[] = []
-    const isChanged = group.subscribe(subscriptions, (topic) => changedTopics.push(topic))
-    const ended = group.noteSubscriptions(member, subscriptions)
-    this.#version += changedTopics.length
+    const { connection } = member
+    const [before, kindBefore] = [group.subscriptions, group.kindOf(connection)]
+    group.subscribe(member, subscriptions)
+    const [after, kind] = [group.subscriptions, group.kindOf(connection)!]
+    const ownBefore = kindBefore?.subscriptions ?? kind.subscriptions
+    const ownTopics = refilteredTopics(ownBefore, kind.subscriptions)
+    const ended = [...ownBefore.keys()]
+      .filter((one) => !kind.subscriptions.has(one))
+      .concat(ownTopics)
+    const changedTopics = [...new Set([...refilteredTopics(before, after), ...ownTopics])]
+    if (kind !== kindBefore || changedTopics.length > 0) this.#version += 1
     this.#onSubscriptions?.(group, changedTopics)
-    if (ended.length > 0) this.onFiltersEnd?.(member.connection, group.name, ended)
-    return isChanged
+    if (ended.length > 0) this.onFiltersEnd?.(connection, group.name, ended)
+    return before.size !== after.size || [...after.keys()].some((topic) => !before.has(topic))
   }
 
   #groupChanged(group: ConsumerGroupInfo): void {
@@ -249,4 +262,15 @@ export class ClientRegistry implements Capability {
     this.#memberships.set(connection, memberships)
     return memberships
   }
+}
+
+type Subscriptions = ConsumerGroupInfo['subscriptions']
+
+/** The topics that are in both, with different filters. */
+function refilteredTopics(before: Subscriptions, after: Subscriptions): string[] {
+  if (before === after) return []
+  return [...after.keys()].filter((topic) => {
+    const [old, now] = [before.get(topic), after.get(topic)!]
+    return old !== undefined && old !== now && textOf(old) !== textOf(now)
+  })
 }

@@ -22,15 +22,16 @@ import { checkEnabled, compileExpression, isTagType } from '../filter/filter-exp
 import type { BrokerConfig } from '../options/broker-options.ts'
 import { clientConnectionOf } from './client-member.ts'
 import type { ClientRegistry } from './client-registry.ts'
+import type { GroupConflicts } from './group-conflicts.ts'
 import { HeartbeatHandler } from './heartbeat-handler.ts'
 import type { JoinParts } from './join-groups.ts'
-import { differenceOf } from './subscription-consistency.ts'
 
 /** Encoded client ids. After a change of a group, each of its members asks for them. */
 const LISTS = new WeakMap<readonly string[], Buffer>()
 
 export interface ClientRouteParts extends JoinParts {
   readonly config: Pick<BrokerConfig, 'enablePropertyFilter'>
+  readonly conflicts: Pick<GroupConflicts, 'describe'>
 }
 
 export function clientRoutes(parts: ClientRouteParts): readonly Route[] {
@@ -44,7 +45,7 @@ export function clientRoutes(parts: ClientRouteParts): readonly Route[] {
     ],
     [RequestCode.CHECK_CLIENT_CONFIG, (request) => checkClientConfig(config, request)],
     [RequestCode.GET_CONSUMER_LIST_BY_GROUP, (request) => consumerList(clients, request)],
-    [RequestCode.GET_CONSUMER_CONNECTION_LIST, (request) => consumers(clients, request)],
+    [RequestCode.GET_CONSUMER_CONNECTION_LIST, (request) => consumers(parts, request)],
     [RequestCode.GET_PRODUCER_CONNECTION_LIST, (request) => producers(clients, request)],
   ]
 }
@@ -86,8 +87,11 @@ function consumerList(clients: ClientRegistry, request: RemotingCommand): Remoti
   return createResponse(request, ResponseCode.SUCCESS, { body })
 }
 
-/** The remark, which is empty in Java, names consumers with different subscriptions. */
-function consumers(clients: ClientRegistry, request: RemotingCommand): RemotingCommand {
+/** The remark, which is empty in Java, names the group's conflicts. */
+function consumers(
+  { clients, conflicts }: ClientRouteParts,
+  request: RemotingCommand,
+): RemotingCommand {
   const { consumerGroup } = decodeHeader(GetConsumerConnectionListRequestHeader, request.extFields)
   const group = clients.consumerGroup(consumerGroup)
   if (group === undefined) {
@@ -103,7 +107,7 @@ function consumers(clients: ClientRegistry, request: RemotingCommand): RemotingC
     messageModel,
     subscriptionTable: new Map(subscriptions),
   })
-  const remark = differenceOf(group)
+  const remark = conflicts.describe(group)
   return createResponse(request, ResponseCode.SUCCESS, { body, remark })
 }
 

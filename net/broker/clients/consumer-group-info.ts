@@ -2,7 +2,7 @@ import type { ConsumerData, SubscriptionData } from '../../protocol/heartbeat.ts
 import { poppedTopicOf } from '../../protocol/pop/retry-topics.ts'
 import type { Peer } from '../../remoting/peer.ts'
 import type { ClientMember } from './client-member.ts'
-import { MemberSubscriptions, type Subscriber } from './member-subscriptions.ts'
+import { type MemberKind, MemberSubscriptions } from './member-subscriptions.ts'
 
 /** `messageModel` of a group in which every consumer gets every message (Java: MessageModel). */
 const BROADCASTING = 'BROADCASTING'
@@ -15,10 +15,9 @@ export class ConsumerGroupInfo {
   /** CLUSTERING or BROADCASTING. */
   messageModel = ''
   consumeFromWhere = ''
-  /** Hash of the subscriptions in the last full heartbeat of version 2; 0 for version 1. */
-  fingerprint: number | undefined
+  /** The last heartbeat with subscriptions. Their hash is 0 in heartbeats of version 1. */
+  lastFull: { fingerprint: number; subscriptions: readonly SubscriptionData[] } | undefined
   readonly #members = new Map<Peer, ClientMember>()
-  readonly #subscriptions = new Map<string, SubscriptionData>()
   readonly #memberSubscriptions = new MemberSubscriptions()
   #clientIds: readonly string[] | undefined
 
@@ -47,9 +46,14 @@ export class ConsumerGroupInfo {
     return this.#members.keys()
   }
 
-  /** By topic. */
+  /** By topic, the newest subscription of any connected member. */
   get subscriptions(): ReadonlyMap<string, SubscriptionData> {
-    return this.#subscriptions
+    return this.#memberSubscriptions.newest
+  }
+
+  /** Usually one. */
+  get kinds(): readonly MemberKind[] {
+    return this.#memberSubscriptions.kinds
   }
 
   /**
@@ -63,13 +67,10 @@ export class ConsumerGroupInfo {
 
   /** Whether no member consumes a topic. Pull consumers may declare no subscriptions. */
   hasLeftTopic(topic: string): boolean {
-    if (this.#subscriptions.size === 0 || this.#subscriptions.has(topic)) return false
-    const popped = poppedTopicOf(topic, this.name) ?? topic
-    if (this.#subscriptions.has(popped)) return false
-    // Those are of the last heartbeat, and members may differ.
-    return !this.#memberSubscriptions.some(
-      (own) => own.length === 0 || own.some((one) => one.topic === topic || one.topic === popped),
-    )
+    const { subscriptions } = this
+    if (subscriptions.size === 0 || subscriptions.has(topic)) return false
+    if (subscriptions.has(poppedTopicOf(topic, this.name) ?? topic)) return false
+    return this.kinds.every((kind) => kind.subscriptions.size > 0)
   }
 
   memberOf(connection: Peer): ClientMember | undefined {
@@ -100,68 +101,28 @@ export class ConsumerGroupInfo {
     return before === undefined
   }
 
-  /** Two members that want different messages; undefined when all want the same. */
-  get differingMembers(): readonly [Subscriber, Subscriber] | undefined {
-    return this.#memberSubscriptions.differing()
+  /** What one member subscribes to; undefined until it has told. */
+  kindOf(connection: Peer): MemberKind | undefined {
+    return this.#memberSubscriptions.of(connection)
   }
 
   /** The topics that one member subscribes to. */
   topicsOf(connection: Peer): string[] {
-    return (this.#memberSubscriptions.of(connection)?.subscriptions ?? []).map(({ topic }) => topic)
+    return [...(this.kindOf(connection)?.subscriptions.keys() ?? [])]
   }
 
-  /** @returns as {@link MemberSubscriptions.set} */
-  noteSubscriptions(
-    { connection, clientId }: ClientMember,
-    subscriptions: readonly SubscriptionData[],
-  ): string[] {
-    return this.#memberSubscriptions.set(connection, { clientId, subscriptions })
+  subscribe({ connection, clientId }: ClientMember, wanted: readonly SubscriptionData[]): void {
+    this.#memberSubscriptions.set(connection, clientId, wanted)
   }
 
-  /** @returns false when it was not a member */
-  leave(connection: Peer): boolean {
+  leave(connection: Peer): void {
     this.#memberSubscriptions.delete(connection)
     this.#clientIds = undefined
-    return this.#members.delete(connection)
-  }
-
-  /**
-   * Replaces the subscriptions of the whole group by those of a heartbeat. Only newer versions
-   * replace known ones.
-   * @param onRenewed called with topics whose filter changed
-   * @returns true when a topic was added or removed
-   */
-  subscribe(
-    subscriptions: readonly SubscriptionData[],
-    onRenewed: (topic: string) => void,
-  ): boolean {
-    const known = this.#subscriptions
-    const topics = new Set<string>()
-    let isChanged = false
-    for (const subscription of subscriptions) {
-      const { topic } = subscription
-      const old = known.get(topic)
-      topics.add(topic)
-      if (old === undefined) isChanged = true
-      // Keep the object of an unchanged version, because caches refer to it.
-      if (old !== undefined && subscription.subVersion <= old.subVersion) continue
-      known.set(topic, subscription)
-      if (old !== undefined && isOther(old, subscription)) onRenewed(topic)
-    }
-    for (const topic of known.keys()) {
-      if (topics.has(topic)) continue
-      known.delete(topic)
-      isChanged = true
-    }
-    return isChanged
+    this.#members.delete(connection)
   }
 
   /** Members without a heartbeat since `beforeMs`. */
   silentSince(beforeMs: number): ClientMember[] {
     return [...this.#members.values()].filter((member) => member.seenMs < beforeMs)
   }
-}
-
-function isOther(old: SubscriptionData, now: SubscriptionData): boolean {
-  return old.subString !== now.subString || old.expressionType !== now.expressionType
 }

@@ -41,13 +41,18 @@ function joinConsumers(
     topics.createRetryTopic(consumer.groupName, config.retryQueueNums, consumer.unitMode)
   }
 
-  const known = clients.consumerGroup(consumer.groupName)?.fingerprint
-  const subscriptions = data.withoutSub ? undefined : consumer.subscriptionDataSet
+  const { heartbeatFingerprint: fingerprint, withoutSub } = data
+  const known = clients.consumerGroup(consumer.groupName)?.lastFull
+  const isSame = known?.fingerprint === fingerprint
+  // A client that has reconnected leaves them out, and its old connection takes them along.
+  const implied = isSame && fingerprint !== 0 ? known.subscriptions : undefined
+  const subscriptions = withoutSub ? implied : consumer.subscriptionDataSet
   clients.registerConsumer(member, consumer, subscriptions)
-  const group = clients.consumerGroup(consumer.groupName)
-  if (group !== undefined && !data.withoutSub) group.fingerprint = data.heartbeatFingerprint
+  if (!withoutSub) {
+    const group = clients.consumerGroup(consumer.groupName)!
+    group.lastFull = { fingerprint, subscriptions: consumer.subscriptionDataSet }
+  }
   // After a restart the broker does not have subscriptions that the client thinks it has.
   // RocketMQ's own broker never asks for them again.
-  if (known === undefined) return data.withoutSub
-  return known !== data.heartbeatFingerprint
+  return known === undefined ? withoutSub : !isSame
 }

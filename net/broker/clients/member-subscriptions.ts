@@ -1,72 +1,93 @@
 import type { SubscriptionData } from '../../protocol/heartbeat.ts'
 import type { Peer } from '../../remoting/peer.ts'
+import { filterKeyOf } from '../filter/filter-expression.ts'
 
-/** The subscriptions of one member's last heartbeat that had any. */
-export interface Subscriber {
-  readonly clientId: string
-  readonly subscriptions: readonly SubscriptionData[]
+/** The members of a group that have the same subscriptions. */
+export interface MemberKind {
+  /** By topic, see {@link filterKeyOf}. */
+  readonly filterKeys: ReadonlyMap<string, string>
+  /** By topic, in the newest version that any of these members has sent. */
+  readonly subscriptions: ReadonlyMap<string, SubscriptionData>
+  readonly clientIds: ReadonlyMap<Peer, string>
 }
 
-/** The members of a group, sorted by what they subscribe to. Usually all want the same. */
-export class MemberSubscriptions {
-  readonly #kinds = new Map<string, Map<Peer, Subscriber>>()
-  readonly #kindOf = new Map<Peer, string>()
+interface Kind extends MemberKind {
+  readonly key: string
+  readonly subscriptions: Map<string, SubscriptionData>
+  readonly clientIds: Map<Peer, string>
+}
 
-  of(connection: Peer): Subscriber | undefined {
-    return this.#kinds.get(this.#kindOf.get(connection) ?? '')?.get(connection)
+/**
+ * The subscriptions of a group's connected members. Usually all are of one kind, so the cost of a
+ * heartbeat does not grow with the group. Nothing remains of a kind whose last member has left.
+ */
+export class MemberSubscriptions {
+  readonly #kinds = new Map<string, Kind>()
+  readonly #kindOf = new Map<Peer, Kind>()
+  #newest: ReadonlyMap<string, SubscriptionData> | undefined
+
+  get kinds(): readonly MemberKind[] {
+    return [...this.#kinds.values()]
   }
 
-  /** @returns the topics that the member has left, or of which it now wants other messages */
-  set(connection: Peer, subscriber: Subscriber): string[] {
-    const expressions = expressionsOf(subscriber)
-    const kind = JSON.stringify([...expressions].map(String).sort())
-    const replaced = this.#kindOf.get(connection) === kind ? undefined : this.of(connection)
-    if (replaced !== undefined) this.delete(connection)
+  /** The newest subscription to each topic of any member. The map stays until that changes. */
+  get newest(): ReadonlyMap<string, SubscriptionData> {
+    if (this.#newest !== undefined) return this.#newest
+    const newest = new Map<string, SubscriptionData>()
+    for (const { subscriptions } of this.#kinds.values()) keepNewer(newest, subscriptions.values())
+    this.#newest = newest
+    return newest
+  }
+
+  of(connection: Peer): MemberKind | undefined {
+    return this.#kindOf.get(connection)
+  }
+
+  set(connection: Peer, clientId: string, subscriptions: readonly SubscriptionData[]): void {
+    const key = JSON.stringify(subscriptions.map(textOf).sort())
+    if (this.#kindOf.get(connection)?.key !== key) this.delete(connection)
+    const kind = this.#kinds.get(key) ?? {
+      key,
+      filterKeys: new Map(subscriptions.map((one) => [one.topic, filterKeyOf(one)])),
+      subscriptions: new Map(),
+      clientIds: new Map(),
+    }
+    this.#kinds.set(key, kind)
     this.#kindOf.set(connection, kind)
-    const members = this.#kinds.get(kind) ?? new Map<Peer, Subscriber>()
-    this.#kinds.set(kind, members.set(connection, subscriber))
-    if (replaced === undefined) return []
-    return [...expressionsOf(replaced)]
-      .filter(([topic, expression]) => expressions.get(topic) !== expression)
-      .map(([topic]) => topic)
+    kind.clientIds.set(connection, clientId)
+    if (keepNewer(kind.subscriptions, subscriptions)) this.#newest = undefined
   }
 
   delete(connection: Peer): void {
     const kind = this.#kindOf.get(connection)
     if (kind === undefined) return
     this.#kindOf.delete(connection)
-    const members = this.#kinds.get(kind)
-    if (members?.delete(connection) === true && members.size === 0) this.#kinds.delete(kind)
-  }
-
-  /** Whether the subscriptions of any member match. */
-  some(matches: (subscriptions: readonly SubscriptionData[]) => boolean): boolean {
-    return [...this.#kinds.values()].some(([first]) => first && matches(first[1].subscriptions))
-  }
-
-  /** Two members that want different messages; undefined when all want the same. */
-  differing(): readonly [Subscriber, Subscriber] | undefined {
-    if (this.#kinds.size < 2) return undefined
-    let first: Subscriber | undefined
-    for (const members of this.#kinds.values()) {
-      if (first === undefined) {
-        first = members.values().next().value
-        continue
-      }
-      // The old and the new connection of one client may differ.
-      for (const other of members.values()) {
-        if (other.clientId !== first.clientId) return [first, other]
-      }
-    }
-    return undefined
+    kind.clientIds.delete(connection)
+    if (kind.clientIds.size > 0) return
+    this.#kinds.delete(kind.key)
+    this.#newest = undefined
   }
 }
 
-/** By topic. */
-export function expressionsOf({ subscriptions }: Subscriber): Map<string, string> {
-  return new Map(
-    subscriptions.map(({ topic, expressionType, subString }) => {
-      return [topic, `${expressionType} "${subString}"`]
-    }),
-  )
+/** Equal for subscriptions that differ only in their versions. */
+export function textOf({ expressionType, subString, topic }: SubscriptionData): string {
+  return `${topic} ${expressionType} ${subString}`
+}
+
+/**
+ * Keeps the object of an unchanged version, because caches refer to it.
+ * @returns whether `kept` has changed
+ */
+function keepNewer(
+  kept: Map<string, SubscriptionData>,
+  offered: Iterable<SubscriptionData>,
+): boolean {
+  let isChanged = false
+  for (const subscription of offered) {
+    const old = kept.get(subscription.topic)
+    if (old !== undefined && subscription.subVersion <= old.subVersion) continue
+    kept.set(subscription.topic, subscription)
+    isChanged = true
+  }
+  return isChanged
 }

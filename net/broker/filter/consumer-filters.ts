@@ -105,12 +105,11 @@ export class ConsumerFilters {
     if (isTagType(expressionType) || subString === '') return
     if (this.#flaws.has(subscription)) return
     const old = this.get(topic, group)
-    if (old !== undefined && subVersion <= old.data.clientVersion) {
-      if (subVersion === old.data.clientVersion) this.#put({ ...old, data: alive(old.data) })
-      return
-    }
+    // The version may be lower than the last: the member that had that one has left.
     if (old?.data.expression === subString && old.data.expressionType === expressionType) {
-      this.#put({ ...old, data: { ...alive(old.data), clientVersion: subVersion } })
+      const data = alive(old.data)
+      const isSame = data.clientVersion === subVersion
+      this.#put({ ...old, data: isSame ? data : { ...data, clientVersion: subVersion } })
       return
     }
     this.#replace(group, subscription)

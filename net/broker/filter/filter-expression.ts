@@ -41,9 +41,28 @@ export function tagFilter(expression: string): MessageFilter | undefined {
 
 /** The filter for the tags of a heartbeat's subscription; undefined matches every message. */
 export function tagFilterOf(subscription: SubscriptionData): MessageFilter | undefined {
-  const { classFilterMode, codeSet, subString } = subscription
-  if (classFilterMode || subString === ALL || subString === '') return undefined
-  return new TagsFilter(codeSet)
+  return wantsAll(subscription) ? undefined : new TagsFilter(tagCodesOf(subscription))
+}
+
+export function wantsAll({
+  classFilterMode,
+  expressionType,
+  subString,
+}: SubscriptionData): boolean {
+  return classFilterMode || (isTagType(expressionType) && (subString === ALL || subString === ''))
+}
+
+/** Not every client lists the codes of its tags, or computes them as Java does. */
+export function tagCodesOf({ codeSet, subString }: SubscriptionData): number[] {
+  return [...codeSet, ...tagsIn(subString).map(tagsCodeOf)]
+}
+
+/** A text that is equal for subscriptions to the same messages, such as `a||b` and `b || a`. */
+export function filterKeyOf(subscription: SubscriptionData): string {
+  if (wantsAll(subscription)) return ALL
+  const { expressionType, subString } = subscription
+  if (!isTagType(expressionType)) return `${expressionType} ${subString.trim()}`
+  return JSON.stringify([...new Set(tagsIn(subString))].sort())
 }
 
 /**
@@ -83,7 +102,7 @@ function parseFailed(why: string): BrokerError {
   return new BrokerError(ResponseCode.SUBSCRIPTION_PARSE_FAILED, remark)
 }
 
-function quoted(expression: string): string {
+export function quoted(expression: string): string {
   const isLong = expression.length > QUOTED_CHARACTERS_MAX
   return JSON.stringify(isLong ? `${expression.slice(0, QUOTED_CHARACTERS_MAX)}…` : expression)
 }

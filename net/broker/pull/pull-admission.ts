@@ -1,4 +1,5 @@
 /** Checks pulls and finds their filters (PullMessageProcessor.processRequest). */
+
 import { performance } from '../../../engine/base/real-timers.ts'
 import type { MessageFilter } from '../../../engine/read/message-filter.ts'
 import type { SubscriptionData } from '../../protocol/heartbeat.ts'
@@ -6,8 +7,9 @@ import { ResponseCode } from '../../protocol/response-code.ts'
 import { BrokerError } from '../base/broker-error.ts'
 import type { ConsumerGroupInfo } from '../clients/consumer-group-info.ts'
 import type { ConsumerFilters } from '../filter/consumer-filters.ts'
+import { eitherFilter } from '../filter/either-filter.ts'
 import { ExpressionFilters } from '../filter/expression-filters.ts'
-import { checkEnabled, isTagType, tagFilterOf } from '../filter/filter-expression.ts'
+import { checkEnabled, filterKeyOf, isTagType, tagFilterOf } from '../filter/filter-expression.ts'
 import type { ConsumerOffsets } from '../offsets/consumer-offsets.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 import type { BrokerSettings } from '../options/broker-settings.ts'
@@ -27,7 +29,9 @@ const AHEAD_REFUSED_MS = 1000
 export interface GroupSubscriptions {
   /** Grows whenever a group has other members or other subscriptions. */
   readonly version: number
-  consumerGroup(group: string): Pick<ConsumerGroupInfo, 'isBroadcasting' | 'has'> | undefined
+  consumerGroup(
+    group: string,
+  ): Pick<ConsumerGroupInfo, 'isBroadcasting' | 'has' | 'kindOf'> | undefined
   subscriptionOf(group: string, topic: string): SubscriptionData | undefined
 }
 
@@ -41,6 +45,12 @@ export interface PullAdmissionParts {
   readonly filters: ConsumerFilters
 }
 
+interface EitherFilter {
+  readonly newest: SubscriptionData
+  readonly isSame: boolean
+  readonly filter: MessageFilter | undefined
+}
+
 export class PullAdmission {
   readonly #parts: PullAdmissionParts
   readonly #ownFilters = new ExpressionFilters()
@@ -48,6 +58,8 @@ export class PullAdmission {
     SubscriptionData,
     { readonly filter: MessageFilter | undefined }
   >()
+  /** By a member's own subscription, while its group has another. */
+  readonly #eitherFilters = new WeakMap<SubscriptionData, EitherFilter>()
   /** When the first pull came with a newer version of a subscription, by `performance.now()`. */
   readonly #aheadSinceMs = new WeakMap<SubscriptionData, number>()
 
@@ -109,6 +121,9 @@ export class PullAdmission {
       const remark = `the subscription of group ${group} to ${topic} is newer than its heartbeat`
       throw new BrokerError(ResponseCode.SUBSCRIPTION_NOT_LATEST, remark)
     }
+    const own = members?.kindOf(pull.connection)?.subscriptions.get(topic) ?? subscription
+    const either = own === subscription ? undefined : this.#eitherFilter(own, subscription)
+    if (either?.isSame === false) return either.filter
     if (!isTagType(subscription.expressionType)) return this.#propertyFilter(pull, subscription)
     let known = this.#tagFilters.get(subscription)
     if (known === undefined) {
@@ -116,6 +131,22 @@ export class PullAdmission {
       this.#tagFilters.set(subscription, known)
     }
     return known.filter
+  }
+
+  /**
+   * A member gets what it has subscribed to, whoever else joins. As in RocketMQ, it also gets the
+   * messages of the group's newest subscription, so a wider filter applies from the start of its
+   * rollout.
+   */
+  #eitherFilter(own: SubscriptionData, newest: SubscriptionData): EitherFilter {
+    const isEnabled = this.#parts.config.enablePropertyFilter
+    checkEnabled(own.expressionType, isEnabled)
+    const known = this.#eitherFilters.get(own)
+    if (known?.newest === newest) return known
+    const isSame = filterKeyOf(own) === filterKeyOf(newest)
+    const either = { newest, isSame, filter: isSame ? undefined : eitherFilter(own, newest) }
+    this.#eitherFilters.set(own, either)
+    return either
   }
 
   /**

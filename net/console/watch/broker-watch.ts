@@ -1,5 +1,11 @@
 /** Tracks one broker by its responses to GET_BROKER_RUNTIME_INFO. */
+
 import type { ClusterBroker } from '../../client/admin/index.ts'
+import {
+  GROUP_CONFLICTS_ROW,
+  type GroupConflict,
+  GroupConflicts,
+} from '../../protocol/group-conflicts.ts'
 import { type HealthCheck, HealthChecks } from '../../protocol/health.ts'
 import { decodeBody } from '../../protocol/json-shape.ts'
 import { MASTER_ID } from '../../protocol/topic-route.ts'
@@ -37,6 +43,8 @@ export class BrokerWatch {
   groupsFailure: unknown
   /** Its health checks that fail; undefined for a broker that reports none, as RocketMQ's. */
   healthFailures: readonly HealthCheck[] | undefined
+  /** RocketMQ's brokers report none. */
+  groupConflicts: readonly GroupConflict[] = []
   #runtime: ReadonlyMap<string, string> = new Map()
   /** The oldest first. */
   readonly #counters: Counters[] = []
@@ -101,6 +109,8 @@ export class BrokerWatch {
     const problems = this.text('healthProblems')
     this.healthFailures =
       problems === undefined ? undefined : decodeBody(HealthChecks, Buffer.from(problems))
+    const conflicts = this.text(GROUP_CONFLICTS_ROW) ?? '[]'
+    this.groupConflicts = decodeBody(GroupConflicts, Buffer.from(conflicts))
     const buckets = this.text('putLatencyBuckets')
     const next: Counters = {
       atMs,

@@ -3,6 +3,7 @@
  * between the consumer groups of each master and the runtime tables of all brokers. Groups that lag
  * or receive messages cost further requests.
  */
+
 import type { Closable } from '../../../engine/base/lifecycle.ts'
 import {
   clearInterval,
@@ -14,12 +15,14 @@ import {
 } from '../../../engine/base/real-timers.ts'
 import { type AdminClient, ClientError, type ClusterBroker } from '../../client/admin/index.ts'
 import { settledWithin } from '../../client/instance/settled-within.ts'
+import type { GroupConflict } from '../../protocol/group-conflicts.ts'
 import { MASTER_ID } from '../../protocol/topic-route.ts'
 import type { Finding, GroupRow, Now, NowWithHistory, Rates } from '../answers.ts'
 import { inLanguage } from '../request-language.ts'
 import { type Language, t } from '../text/translate.ts'
 import { calmSentence } from '../verdict/calm-sentence.ts'
 import { clusterFindings } from '../verdict/cluster-findings.ts'
+import { conflictFindings } from '../verdict/conflict-findings.ts'
 import { failureFinding } from '../verdict/failure-finding.ts'
 import { groupFinding } from '../verdict/group-finding.ts'
 import { lossFindings } from '../verdict/loss-findings.ts'
@@ -107,8 +110,19 @@ export class ClusterWatch implements Closable {
     return group.row(atMs, { isInTrouble: this.#late.isLate(group.name), isFailing })
   }
 
-  /** The problems of a group: its lag, its failed deliveries, lost messages and lost order. */
+  /** The problems of a group. */
   findingsOf(group: GroupTrack, atMs: number): readonly Finding[] {
+    const conflicts = this.#conflicts.filter((conflict) => conflict.group === group.name)
+    return [...this.#progressFindings(group, atMs), ...conflictFindings(conflicts)]
+  }
+
+  /** Also those of groups that have no offsets. */
+  get #conflicts(): readonly GroupConflict[] {
+    return this.known.all.flatMap((watch) => (watch.isLive ? watch.groupConflicts : []))
+  }
+
+  /** Its lag, its failed deliveries, lost messages and lost order. */
+  #progressFindings(group: GroupTrack, atMs: number): readonly Finding[] {
     const lag = this.#late.isLate(group.name) ? this.#late.factsOf(group, atMs) : undefined
     const queues = group.queues.map(({ progress }) => progress)
     const findings = [
@@ -330,7 +344,8 @@ export class ClusterWatch implements Closable {
           nameServers: this.admin.nameServers.addresses,
           nameServerFailure: this.#nameServerFailure,
         }),
-        ...groups.flatMap((group) => this.findingsOf(group, atMs)),
+        ...groups.flatMap((group) => this.#progressFindings(group, atMs)),
+        ...conflictFindings(this.#conflicts),
       ].sort((left, right) => Number(right.isUrgent) - Number(left.isUrgent)),
       calm: calmSentence(watches, lagging, this.#lateMs),
     }))

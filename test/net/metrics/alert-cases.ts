@@ -49,6 +49,10 @@ const REPLACED_POD = {
   [`rocketmq_broker_permission{${POD}, instance="old:5557"}`]: '6 6 6 stale',
 }
 
+function conflict(kind: string): string {
+  return `agena_consumer_group_conflict{${GROUP}, kind="${kind}"}`
+}
+
 function problem(check: string, code: string, values: string) {
   return {
     [`agena_health_problem${FIRST.replace('}', `, check="${check}", code="${code}"}`)}`]: values,
@@ -243,6 +247,23 @@ export const ALERT_CASES: readonly AlertCase[] = [
     labels: IN_ORDERS,
   },
   { name: 'NobodyConsumes', series: { [LAG]: '5+1x20', [CONNECTED]: '1x20' }, at: 15 },
+  {
+    name: 'SubscriptionsDiffer',
+    series: onBoth({ [conflict('subscriptions')]: '1x20' }),
+    at: 6,
+    summary: 'the consumers of billing have different subscriptions, so they miss messages',
+    labels: { cluster: 'c', consumer_group: 'billing' },
+  },
+  // A rolling update of the filter.
+  { name: 'SubscriptionsDiffer', series: { [conflict('subscriptions')]: '1x3 stale _x9' }, at: 6 },
+  {
+    name: 'ClientIdShared',
+    series: { [conflict('client_id')]: '1x20' },
+    at: 3,
+    summary: 'two consumers of billing have one client id, so they get the same messages',
+    labels: { cluster: 'c', consumer_group: 'billing' },
+  },
+  { name: 'ClientIdShared', series: { [conflict('subscriptions')]: '1x20' }, at: 3 },
   {
     name: 'UnconsumedMessagesAtRisk',
     series: { [AT_RISK]: '_ _ 1500000x10' },

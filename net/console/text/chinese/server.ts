@@ -47,6 +47,18 @@ export const CHINESE_SERVER = {
     'consumeEnable 为 false，Broker 会拒绝它的 Pull 和 POP 请求。',
   'Producers may still be able to send to it.': '生产者可能仍然可以向它发送消息。',
   'Topic settings': '主题配置',
+  'no consumer reads queue {queueId}, because readQueueNums is {count} on {broker}':
+    '{broker} 上的 readQueueNums 为 {count}，因此没有消费者读取队列 {queueId}',
+  'Raise it until the group has caught up, or reset the offsets of the group.':
+    '请调高该值直到消费者组追上进度，或重置该组的消费位点。',
+  'The broker reports: {description}.': 'Broker 报告：{description}。',
+  'The consumers of {group} have <different subscriptions>.': '{group} 的消费者<订阅关系不一致>。',
+  'Each gets only a share of the queues, so the group can miss messages.':
+    '每个消费者只分到部分队列，因此该组可能漏掉消息。',
+  'Two consumers of {group} have <the same client id>.': '{group} 的两个消费者<客户端 ID 相同>。',
+  'Both get the same messages, and the queue locks do not separate them.':
+    '两者会收到相同的消息，队列锁也无法区分它们。',
+  'Give each process a unique instance name.': '请为每个进程设置唯一的实例名（instanceName）。',
   'no consumer is connected': '没有在线的消费者',
   'Delete the group if it is unused': '如已不再使用，请删除该消费者组',
   'the topic has no read permission on {broker}': '该主题在 {broker} 上没有读权限',

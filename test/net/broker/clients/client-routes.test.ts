@@ -59,8 +59,10 @@ beforeEach(async () => {
     clientExpiryMs: EXPIRY_MS,
     onGroupChange: (group) => notifier.noteChange(group),
   })
-  live = await LiveRoutes.start(clientRoutes({ clients, topics, groups, config }), (connection) =>
-    clients.onConnectionClosed(connection),
+  const conflicts = { describe: () => undefined }
+  live = await LiveRoutes.start(
+    clientRoutes({ clients, conflicts, topics, groups, config }),
+    (connection) => clients.onConnectionClosed(connection),
   )
 })
 afterEach(async () => {
@@ -173,7 +175,7 @@ describe('a heartbeat', () => {
   })
 
   test('that repeats the last one brings back what is gone since', async () => {
-    const [peer, other] = [live.peer(), live.peer()]
+    const peer = live.peer()
     const same = { topics: ['orders'], producers: ['makers'] }
     await beat(peer, 'one', same)
     await beat(peer, 'one', same)
@@ -189,11 +191,12 @@ describe('a heartbeat', () => {
     groups.remove(GROUP)
     await beat(peer, 'one', same)
     expect(groups.get(GROUP)).toBeDefined()
+  })
 
-    await beat(other, 'two', { topics: ['bills'] })
-    expect(clients.subscriptionOf(GROUP, 'orders')).toBeUndefined()
-    await beat(peer, 'one', same)
-    expect(clients.subscriptionOf(GROUP, 'orders')).toBeDefined()
+  test('of another member takes no topic away', async () => {
+    await beat(live.peer(), 'one', { topics: ['orders'] })
+    await beat(live.peer(), 'two', { topics: ['bills'] })
+    expect([...clients.consumerGroup(GROUP)!.subscriptions.keys()]).toEqual(['orders', 'bills'])
   })
 
   test('that is no heartbeat is refused, and the connection goes on', async () => {

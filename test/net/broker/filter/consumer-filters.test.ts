@@ -54,14 +54,11 @@ test('a filter comes with a subscription and is compiled once for its version', 
   expect(filters.get('Other', 'G')).toBeUndefined()
 })
 
-test('a newer version replaces an expression, an older one does not', () => {
+test('another expression replaces the filter, whatever its version', () => {
   const filters = open()
   filters.register('G', [sql('T', 'a > 1', 5)])
-  filters.register('G', [sql('T', 'a > 2', 4)])
-  filters.register('G', [sql('T', 'a > 3', 5)])
-  expect(filters.get('T', 'G')?.data.expression).toBe('a > 1')
   now += 10
-  filters.register('G', [sql('T', 'a > 2', 6)])
+  filters.register('G', [sql('T', 'a > 2', 4)])
   expect(filters.get('T', 'G')?.data).toMatchObject({ expression: 'a > 2', bornTime: now })
 })
 
