@@ -54,6 +54,7 @@ import { SlaveCommits } from './offsets/slave-commits.ts'
 import { topicGroupRoutes } from './offsets/topic-group-routes.ts'
 import { configRoutes } from './options/config-routes.ts'
 import { LongPolls } from './polling/long-polls.ts'
+import { StuckQueues } from './polling/stuck-queues.ts'
 import { ackRoutes } from './pop/ack-routes.ts'
 import { PopService } from './pop/pop-service.ts'
 import { ReceiveRoutes } from './pop/receive-routes.ts'
@@ -116,6 +117,7 @@ export class BrokerParts implements Closable {
   readonly #locks = new QueueLocks()
   readonly #advice = new RoleAdvice()
   readonly #polls: LongPolls
+  readonly #stuck: StuckQueues
   readonly #tick: Tick
   readonly #accessControl: AccessControl
   readonly #delays: DelayTables
@@ -167,6 +169,7 @@ export class BrokerParts implements Closable {
       onConnectionClosed: (connection) => this.connectionClosed(connection),
     })
     this.#polls = new LongPolls(context)
+    this.#stuck = new StuckQueues(context)
     this.#tick = new Tick(context.transport ?? new Transport(), context.store, this.#polls)
     context.clients.onFiltersEnd = this.#polls.endPops.bind(this.#polls)
     this.#delays = new DelayTables(context)
@@ -227,13 +230,18 @@ export class BrokerParts implements Closable {
     this.#role.groupChanged(before, after)
   }
 
+  /** What pulls and pops share. */
+  get #reading(): { polls: LongPolls; stuck: StuckQueues } {
+    return { polls: this.#polls, stuck: this.#stuck }
+  }
+
   /** The capabilities of all roles. They own the replicated tables. */
   #openShared(context: BrokerContext, lite: LiteAdminParts | undefined): readonly Capability[] {
     const { topics, deletions, filters, clients, stats, member, sharing } = context
     const isShard = sharing !== undefined
     const reused = new ReusedOffsets(context)
     const positions = new ConsumerPositions({ ...context, reused })
-    const pulls = openPulls({ ...context, positions, advice: this.#advice, polls: this.#polls })
+    const pulls = openPulls({ ...context, ...this.#reading, positions, advice: this.#advice })
     return [
       clients,
       context.conflicts,
@@ -243,6 +251,7 @@ export class BrokerParts implements Closable {
       this.#locks,
       { routes: lockRoutes(this.#locks) },
       this.#polls,
+      this.#stuck,
       pulls,
       revokedClients(context),
       { routes: queryRoutes({ ...context, positions }) },
@@ -334,7 +343,7 @@ export class BrokerParts implements Closable {
     new Capabilities(this.#shared).onPromotion()
     makeNewTopics(copiedTopics, context)
     keepPositions(context.store, context.logger)
-    const pops = new PopService({ ...context, polls: this.#polls })
+    const pops = new PopService({ ...context, ...this.#reading })
     this.pops = pops
     const { light } = context.store
     const evictions = this.#evictions

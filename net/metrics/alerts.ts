@@ -263,6 +263,12 @@ const RULES = [
     summary: `a corrupt record blocks a queue of ${BROKER} at ${INSTANCE}`,
   },
   {
+    ...ofHealth('QueueStuck'),
+    duration: '1m',
+    severity: 'critical',
+    summary: `${BROKER} at ${INSTANCE} does not deliver the messages of a queue`,
+  },
+  {
     name: 'DiskFillsUp',
     // From 75 % on, the broker deletes its oldest messages. This fires when that is not enough.
     // From 90 % on, it rejects sends, and the trend is flat.

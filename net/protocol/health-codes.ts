@@ -106,6 +106,12 @@ export const HEALTH_CODES = {
     cause: 'within the last minute, a read of a queue has failed at a corrupt record',
     remedy: 'Restore the segment that the log names, or move consumers past the record.',
   },
+  QUEUE_STUCK: {
+    impact: 'none',
+    alert: 'QueueStuck',
+    cause: 'for 15 s, reads of a queue have returned nothing although it has messages there',
+    remedy: 'The log names the queue. Check the disk, then restart the broker or fail over.',
+  },
   NO_WRITE_PERMISSION: {
     impact: 'sends',
     alert: 'BrokerNotReady',

@@ -52,6 +52,11 @@ export class ReputListener {
     return this.#isLimited
   }
 
+  /** @internal The end of the log, or of the part that may be built. */
+  get buildableOffset(): number {
+    return this.#state.buildableOffset
+  }
+
   /** Physical offset of the last record with a unit; -1 when unknown. */
   get lastBuiltOffset(): number {
     return this.#state.lastBuiltOffset

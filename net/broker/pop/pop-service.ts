@@ -1,4 +1,5 @@
 /** POP consumption on a master. `docs/pop.md` describes it for users. */
+
 import { countedNameOf } from '../../../engine/format/light-names.ts'
 import { ALL_QUEUES } from '../../protocol/pop/pop-headers.ts'
 import { RetryKind, storedTopicOf } from '../../protocol/pop/retry-topics.ts'
@@ -14,6 +15,7 @@ import type { GroupTopics } from '../offsets/group-topics.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 import type { LongPolls } from '../polling/long-polls.ts'
 import type { Poll } from '../polling/poll.ts'
+import type { StuckQueues } from '../polling/stuck-queues.ts'
 import { readerNameOf } from '../subscriptions/reader-name.ts'
 import { Broadcasts } from './broadcast/broadcasts.ts'
 import type { Delivery } from './deliveries.ts'
@@ -57,6 +59,7 @@ export interface PopServiceParts extends PopAdmissionParts, Omit<RetryCopierPart
   readonly limits: RateLimits
   readonly offsets: ConsumerOffsets
   readonly polls: LongPolls
+  readonly stuck: StuckQueues
   readonly retention: PopAttemptParts['retention']
   readonly groupTopics: GroupTopics
 }
@@ -127,7 +130,7 @@ export class PopService implements PopOperations, Capability {
       onActive: () => this.#redelivery.start(),
       onUnlocked: (queue) => this.#wake(queue),
     })
-    const reader = new QueueReader(store, (storedTopic, name) => {
+    const reader = new QueueReader(store, parts.stuck, (storedTopic, name) => {
       polls.wakePops(storedTopic, name)
       if (store.isLight(storedTopic)) this.onLightReadable?.(storedTopic, name, true)
     })

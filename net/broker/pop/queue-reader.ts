@@ -2,6 +2,7 @@
  * Reads queues without waiting. When messages exist but cannot be read yet, it starts what is
  * needed, and reports the topic once another read may succeed.
  */
+
 import { StoreError } from '../../../engine/base/errors.ts'
 import { setImmediate } from '../../../engine/base/real-timers.ts'
 import { toError } from '../../../engine/base/realms.ts'
@@ -12,6 +13,7 @@ import { createQueueRecords } from '../../../engine/read/queue-records.ts'
 import type { GetRequest } from '../../../engine/read/resident-reader.ts'
 import { type StoreReader } from '../../../workers/read/store-reader.ts'
 import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import type { StuckQueues } from '../polling/stuck-queues.ts'
 import { type Reader, readerNameOf } from '../subscriptions/reader-name.ts'
 import type { PopQueue } from './pop-queue.ts'
 
@@ -33,6 +35,7 @@ export interface QueueRead {
 
 export class QueueReader {
   readonly #store: ThreadedStore
+  readonly #stuck: StuckQueues
   readonly #onReadable: OnReadable
   readonly #reader: StoreReader
   readonly #records = createQueueRecords()
@@ -42,7 +45,8 @@ export class QueueReader {
   readonly #unbuilt: Readers = new Map()
   readonly #soon: Readers = new Map()
 
-  constructor(store: ThreadedStore, onReadable: OnReadable) {
+  constructor(store: ThreadedStore, stuck: StuckQueues, onReadable: OnReadable) {
+    this.#stuck = stuck
     this.#store = store
     this.#reader = store.reads
     this.#onReadable = onReadable
@@ -59,11 +63,14 @@ export class QueueReader {
     if (failure !== undefined) throw failure
     if (this.#reading.has(reader)) return undefined
     const { reputOffset } = this.#store
-    const result = this.#reader.queue(queue.storedTopic, queue.queueId, request, this.#records)
+    const { queueId, storedTopic } = queue
+    const result = this.#reader.queue(storedTopic, queueId, request, this.#records)
     if (result instanceof Promise) {
-      void this.#reportAfter(queue, reader, result)
+      const read = this.#stuck.watch(storedTopic, queueId, request.queueOffset, result)
+      void this.#reportAfter(queue, reader, read)
       return undefined
     }
+    this.#stuck.noteRead(storedTopic, queueId, request.queueOffset, result)
     const { nextBeginOffset: nextOffset, totalBytes, hiddenCount } = result
     if (nextOffset > request.queueOffset) {
       const records = recordsIn(copyOf(result.spans))

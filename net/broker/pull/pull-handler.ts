@@ -30,6 +30,7 @@ import type { ConsumerPositions } from '../offsets/consumer-positions.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 import type { LongPolls } from '../polling/long-polls.ts'
 import { deadlineAfter } from '../polling/poll.ts'
+import type { StuckQueues } from '../polling/stuck-queues.ts'
 import type { Retention } from '../retention/retention.ts'
 import type { BrokerStats } from '../stats/broker-stats.ts'
 import { answerLimitsOf } from './answer-limits.ts'
@@ -60,6 +61,7 @@ export interface PullParts {
   readonly retention: Pick<Retention, 'noteHidden' | 'noteMissed'>
   readonly advice: ReaderAdvice
   readonly polls: LongPolls
+  readonly stuck: Pick<StuckQueues, 'noteRead' | 'watch'>
   readonly limits: Pick<RateLimits, 'toConsume'>
   /** Undefined where WebAssembly cannot run. */
   readonly scanner: RequestScanner | undefined
@@ -191,7 +193,7 @@ export class PullHandler implements PullServer, StoreListener, Capability {
 
   /** Reads at most once, and then answers, waits for the store or parks the pull. */
   #serveOrPark(pull: Pull): void {
-    const { store, advice, polls } = this.#parts
+    const { store, advice, polls, stuck } = this.#parts
     if (pull.turn?.isWaiting === true) return
     const allowance = this.#allowanceOf(pull)
     if (allowance?.blocker !== undefined && this.#throttle(pull, allowance.blocker)) return
@@ -208,6 +210,7 @@ export class PullHandler implements PullServer, StoreListener, Capability {
         polls.park(pull, deadlineAfter(READ_WAIT_MS))
         return
       }
+      stuck.noteRead(pull.topic, pull.queueId, offset, result)
       if (offset > result.maxOffset && advice.isBehind) {
         // A master would tell the reader to go back, and it would get messages twice.
         result.status = GetStatus.OFFSET_OVERFLOW_ONE
@@ -347,10 +350,10 @@ export class PullHandler implements PullServer, StoreListener, Capability {
 
   /** A pull that no longer waits afterwards has its response, or no connection any more. */
   async #serveAfter(pull: Pull, read: Promise<QueueRecords>): Promise<void> {
-    const { admittedVersion } = pull
+    const { admittedVersion, offset, queueId, topic } = pull
     pull.isReading = true
     try {
-      const records = await read
+      const records = await this.#parts.stuck.watch(topic, queueId, offset, read)
       if (pull.line === undefined) return
       pull.isReading = false
       // After a change, the pull may have another filter, or its topic another history.

@@ -11,6 +11,8 @@ const BY_CODE: Readonly<Record<HealthCode, string>> = {
   STORE_DISK_FULL: FULL_DISK,
   QUEUES_PAUSED: '消费队列和索引没有可用空间，新消息已存储但无法投递。请释放磁盘空间。',
   QUEUE_BLOCKED: '损坏的记录阻塞了队列。请恢复日志中指出的段文件，或重置位点以跳过该记录。',
+  QUEUE_STUCK:
+    '某个队列中有消息却读不出来，日志中有该队列的名称。请检查磁盘，然后重启 Broker 或切换主节点。',
   FLUSH_STALLED: '刷盘超时且尚未完成。请检查磁盘的负载和状态。',
   SEGMENT_NOT_READY: '新的段文件未能及时创建。请检查磁盘的负载和剩余空间。',
   NO_WRITE_PERMISSION: 'Broker 被禁止写入。如需恢复，请将 brokerPermission 设为 6。',

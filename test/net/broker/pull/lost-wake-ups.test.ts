@@ -149,6 +149,7 @@ class Interleaving {
     })
     this.#store.asThreaded.listen({ onWritten: (_, queues) => this.#polls.serve(queues) })
     this.#pulls = new PullHandler({
+      stuck: { noteRead: () => undefined, watch: (_topic, _queueId, _offset, read) => read },
       store: this.#store.asThreaded,
       config: { longPollingEnable: true } as BrokerConfig,
       // Who may pull is not the matter here; what a pull wants is in its own subscription.
