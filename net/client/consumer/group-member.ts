@@ -39,7 +39,7 @@ import type { QueueBuffer } from './queue-buffer.ts'
 import { QueueLocks } from './queue-locks.ts'
 import { Rebalancer } from './rebalancer.ts'
 import { RemoteOffsetStore } from './remote-offset-store.ts'
-import { consumeFromWhereOf, startOffsetOf } from './start-offset.ts'
+import { consumeFromWhereOf, StartOffsets } from './start-offset.ts'
 import { type Filter, hasSameFilter, subscriptionOf } from './subscription.ts'
 
 /** Options of a {@link GroupMember}. */
@@ -105,6 +105,7 @@ export class GroupMember extends Lifecycle implements RequestedConsumer {
   /** Undefined without a `parentTopic`. */
   readonly lite: LiteSubscription | undefined
   readonly #options: GroupMemberOptions
+  readonly #starts: StartOffsets
   readonly #rebalancer: Rebalancer
   readonly #persistTask: PeriodicTask
   readonly #subscriptions = new Map<string, SubscriptionData>()
@@ -133,6 +134,7 @@ export class GroupMember extends Lifecycle implements RequestedConsumer {
     )
     this.store = openStore(this.instance, config, (queue) => this.locks?.isHeld(queue) ?? true)
     this.offsets = new QueueOffsets(this.instance)
+    this.#starts = new StartOffsets(config.consumeFrom, this.store, this.offsets)
     this.locks = options.order === undefined ? undefined : this.#openLocks(options.order)
     this.lite = this.#openLite(options)
     const filters = new FilterHooks(config.filterHooks, config.logger)
@@ -146,7 +148,7 @@ export class GroupMember extends Lifecycle implements RequestedConsumer {
       commitsWithPull: options.commitsWithPull,
       stats: this.stats,
       openSink: options.openSink,
-      startOffsetOf: (queue) => startOffsetOf(queue, config.consumeFrom, this.store, this.offsets),
+      startOffsetOf: (queue) => this.#starts.of(queue),
       subscriptionTo: (topic) => this.subscriptionTo(topic),
       isWanted: filters.isEmpty
         ? undefined
@@ -231,7 +233,12 @@ export class GroupMember extends Lifecycle implements RequestedConsumer {
         await this.#checkFilter(subscription)
       }
     })
-    for (const subscription of added) this.#subscriptions.set(subscription.topic, subscription)
+    for (const subscription of added) {
+      const { topic } = subscription
+      const route = this.instance.routes.get(topic)
+      this.#starts.begin(topic, route === undefined || route.isTemplate ? [] : route.readQueues)
+      this.#subscriptions.set(topic, subscription)
+    }
     // These skip messages for good. Agena's brokers end them at the heartbeat.
     const outdated = [...this.#pops].filter(([, asked]) => {
       return filters.has(asked.topic) && !hasSameFilter(asked, this.subscriptionTo(asked.topic))
@@ -244,6 +251,7 @@ export class GroupMember extends Lifecycle implements RequestedConsumer {
   /** Unsubscribes from a topic and revokes its queues. */
   async unsubscribe(topic: string): Promise<void> {
     this.#subscriptions.delete(checkedText('topic', topic))
+    this.#starts.end(topic)
     await this.#assign(topic, [])
     this.stats.forget(topic)
     this.instance.routes.forget(topic)

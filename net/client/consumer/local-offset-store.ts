@@ -1,4 +1,4 @@
-import { readFile } from 'node:fs/promises'
+import { readFile, stat } from 'node:fs/promises'
 import { homedir } from 'node:os'
 import { join } from 'node:path'
 import { describeError, systemErrorCode } from '../../../engine/base/errors.ts'
@@ -36,6 +36,8 @@ export class LocalOffsetStore implements OffsetStore {
   /** Offsets in the file, also of queues that are not assigned at the moment. */
   #stored: ReadonlyMap<string, QueueOffset> = new Map()
   readonly #progress = new Map<string, QueueOffset>()
+  /** By topic, the time of the file that was loaded. */
+  #savedMs: ReadonlyMap<string, number> = new Map()
   /** Each write of the file waits for the one before. */
   #lastWrite: Promise<void> = Promise.resolve()
 
@@ -50,7 +52,8 @@ export class LocalOffsetStore implements OffsetStore {
 
   /** Reads the backup when the file is missing, empty or damaged. */
   async load(): Promise<void> {
-    const offsets = await this.#readEither()
+    const { offsets, savedMs } = await this.#readEither()
+    this.#savedMs = new Map(offsets.map(({ queue }) => [queue.topic, savedMs]))
     this.#stored = new Map(offsets.map((entry) => [queueKey(entry.queue), entry]))
   }
 
@@ -68,6 +71,10 @@ export class LocalOffsetStore implements OffsetStore {
 
   async fetch(queue: MessageQueue): Promise<number | undefined> {
     return this.#stored.get(queueKey(queue))?.offset
+  }
+
+  savedMsOf(topic: string): number | undefined {
+    return this.#savedMs.get(topic)
   }
 
   async persistAll(): Promise<void> {
@@ -112,18 +119,19 @@ export class LocalOffsetStore implements OffsetStore {
     }
   }
 
-  async #readEither(): Promise<readonly QueueOffset[]> {
+  async #readEither(): Promise<{ offsets: readonly QueueOffset[]; savedMs: number }> {
     let problem: unknown
     for (const path of [this.#path, `${this.#path}${BACKUP_SUFFIX}`]) {
       try {
         const offsets = await readOffsets(path)
-        if (offsets !== undefined) return offsets
+        if (offsets !== undefined)
+          return { offsets, savedMs: Math.floor((await stat(path)).mtimeMs) }
       } catch (error) {
         problem = error
         this.#log.warn(path, `${path} cannot be read: ${describeError(error)}`)
       }
     }
-    if (problem === undefined) return []
+    if (problem === undefined) return { offsets: [], savedMs: 0 }
     // Starting without offsets would skip messages or deliver them again.
     const message = `neither ${this.#path} nor its backup can be read`
     throw new ClientError('CLIENT_OFFSET_FILE_UNREADABLE', message, { cause: problem })

@@ -25,6 +25,11 @@ export interface OffsetStore {
    * @throws {ClientError}
    */
   fetch(queue: MessageQueue, zeroIfRecent: boolean): Promise<number | undefined>
+  /**
+   * When an earlier run of this consumer last saved its offsets, in ms since 1970, if it read this
+   * topic. Brokers know that themselves.
+   */
+  savedMsOf?(topic: string): number | undefined
   /** Stores all offsets in memory. Failures are logged, and the next call tries again. */
   persistAll(): Promise<void>
   /** Stores the offset of one queue. Returns false after a failure, which is logged. */
