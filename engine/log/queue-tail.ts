@@ -122,6 +122,14 @@ export class QueueTails {
     return [...this.#tails.values(), ...retired].flatMap(tailsOf)
   }
 
+  /** @internal The ids of a topic's known queues that have had messages, from `firstId` on. */
+  usedIds(topic: string, firstId: number): number[] {
+    const queues = this.#tails.get(topic) ?? []
+    if (queues.length <= firstId) return []
+    const used = tailsOf(queues).filter((one) => one.queueId >= firstId && one.nextQueueOffset > 0)
+    return used.map(({ queueId }) => queueId)
+  }
+
   /** The known queues of a topic and their next offsets. */
   ends(topic: string): Map<QueueTail, number> {
     const known = this.#queuesOf(topic).filter((tail) => tail !== undefined)

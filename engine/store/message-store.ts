@@ -122,6 +122,8 @@ export class MessageStore {
   readonly #lock: StoreLock
   readonly #queues = new Map<string, (ConsumeQueue | undefined)[]>()
   /** Topics that store batches whole, with their queues by id. */
+  /** The topics of which every queue has a tail. */
+  readonly #listedTopics = new Set<string>()
   readonly #batchQueues = new Map<string, (BatchQueue | undefined)[]>()
   readonly #descriptors: DescriptorCache
   readonly #extended: ExtendedUnits | undefined
@@ -306,10 +308,28 @@ export class MessageStore {
     }
   }
 
+  /**
+   * @internal The ids of a topic's queues that have had messages, from `firstId` on. Only the first
+   * call for a topic reads the disk: later queues begin with a tail.
+   * @throws {StoreError} when that fails
+   */
+  usedQueueIds(topic: string, firstId: number): number[] {
+    if (!this.#listedTopics.has(topic)) {
+      try {
+        this.loadTails(topic)
+      } catch (error) {
+        throw withStoreCode(error, 'read', `the queues of ${topic}`)
+      }
+      this.#listedTopics.add(topic)
+    }
+    return this.tails.usedIds(topic, firstId)
+  }
+
   /** Closes the files of a topic whose queues were deleted. */
   forgetTopic(topic: string): void {
     this.#queues.delete(topic)
     this.#batchQueues.delete(topic)
+    this.#listedTopics.delete(topic)
     const { consumeQueue, batchConsumeQueue } = this.layout
     for (const root of [consumeQueue, extendedRoot(consumeQueue), batchConsumeQueue]) {
       const prefix = join(root, topic, '/')

@@ -51,6 +51,7 @@ import { offsetRoutes } from './offsets/offset-routes.ts'
 import { ReplicatedOffsets } from './offsets/replicated-offsets.ts'
 import { ReusedOffsets } from './offsets/reused-offsets.ts'
 import { SlaveCommits } from './offsets/slave-commits.ts'
+import { describeStranded, strandedWarnings } from './offsets/stranded-messages.ts'
 import { topicGroupRoutes } from './offsets/topic-group-routes.ts'
 import { configRoutes } from './options/config-routes.ts'
 import { LongPolls } from './polling/long-polls.ts'
@@ -274,10 +275,7 @@ export class BrokerParts implements Closable {
       }),
       { tables: [filters] },
       deletions,
-      {
-        ...topicRoutes({ ...context, positions, isShard }),
-        tables: [topicTable({ ...context, positions })],
-      },
+      openTopicRoutes({ ...context, positions, isShard }),
       topics,
       this.#delays,
       this.#timer,
@@ -375,6 +373,7 @@ export class BrokerParts implements Closable {
       transactions,
       { routes: transactionRoutes({ ...context, transactions }) },
       sends,
+      strandedWarnings(context),
       { routes: retryRoutes({ ...context, putHooks }) },
       pops,
       new ReceiveRoutes({ ...context, pops }),
@@ -452,4 +451,14 @@ export class BrokerParts implements Closable {
     if (this.master === undefined) return
     await declareNeededMessages(this.#context, this.#delays, this.#timer)
   }
+}
+
+function openTopicRoutes(
+  parts: BrokerContext & { readonly positions: ConsumerPositions; readonly isShard: boolean },
+): Capability {
+  const routes = topicRoutes({
+    ...parts,
+    describeStranded: (topic) => describeStranded(parts, topic),
+  })
+  return { ...routes, tables: [topicTable(parts)] }
 }

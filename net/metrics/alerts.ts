@@ -324,7 +324,8 @@ const RULES = [
     duration: '5m',
     severity: 'critical',
     summary: `${GROUP} is stalled on ${TOPIC} at ${BROKER} (queues: {{ $value }})`,
-    action: 'Find the consumer that is assigned these queues, and take a thread dump.',
+    action:
+      'Check that readQueueNums includes these queues. Then take a thread dump of their consumer.',
   },
   {
     name: 'ConsumerFallsBehind',

@@ -357,6 +357,11 @@ export class ThreadedStore extends Lifecycle {
     return this.tail(topic, queueId).nextQueueOffset
   }
 
+  /** @internal See {@link MessageStore.usedQueueIds}. */
+  usedQueueIds(topic: string, firstId: number): number[] {
+    return this.isLight(topic) ? [] : this.#store.usedQueueIds(topic, firstId)
+  }
+
   /**
    * Makes a new topic store each batch as one record. Resolves when that is saved and the queues of
    * an earlier topic with this name are gone.

@@ -8,13 +8,20 @@ import {
 } from '../../protocol/topic-stats.ts'
 import type { ClientRegistry } from '../clients/client-registry.ts'
 import type { LiteLags } from '../lite/lite-lags.ts'
-import { type ConsumerOffsets, offsetKeyOf, topicAndGroup } from '../offsets/consumer-offsets.ts'
+import {
+  type ConsumerOffsets,
+  OFFSET_UNKNOWN,
+  offsetKeyOf,
+  topicAndGroup,
+} from '../offsets/consumer-offsets.ts'
 import type { GroupTopics } from '../offsets/group-topics.ts'
 import type { PopProgress } from '../offsets/pop-table.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 import type { Retention } from '../retention/retention.ts'
 import type { BrokerStats } from '../stats/broker-stats.ts'
 import type { SubscriptionGroups } from '../subscriptions/subscription-groups.ts'
+import { queueIdsOf } from '../topics/queue-ids.ts'
+import type { Topic } from '../topics/topic.ts'
 import { isFifoTopic } from '../topics/topic-attributes.ts'
 import type { TopicConfigs } from '../topics/topic-configs.ts'
 import { storeTimeOf } from './store-time.ts'
@@ -44,9 +51,9 @@ export async function consumeStats(
   const offsetTable: ConsumeStats['offsetTable'] = []
   let consumeTps = 0
   for (const topic of topicsToShow(parts, asked)) {
-    const queueCount = parts.topics.find(topic)?.config.readQueueNums
-    if (queueCount === undefined) continue
-    const stats = await topicProgress(parts, asked.consumerGroup, topic, queueCount)
+    const found = parts.topics.find(topic)
+    if (found === undefined) continue
+    const stats = await topicProgress(parts, asked.consumerGroup, found, found.config.readQueueNums)
     offsetTable.push(...stats.offsetTable)
     consumeTps += stats.consumeTps
   }
@@ -76,7 +83,7 @@ export async function allConsumeStats(
       const found = parts.topics.find(topic)
       if (found === undefined || (orderedOnly && !found.config.order)) continue
       // Java lists only write queues, which hides the lag in queues that are being drained.
-      ofGroup.push(await topicProgress(parts, groupName, topic, found.queueCount))
+      ofGroup.push(await topicProgress(parts, groupName, found, found.queueCount))
     }
     for (const [, offset] of ofGroup.flatMap(({ offsetTable }) => offsetTable)) {
       totalDiff += offset.brokerOffset - offset.consumerOffset
@@ -94,19 +101,25 @@ export async function allConsumeStats(
   )
 }
 
+/** @param listedCount later queues are listed only if the group has a lag or a loss in them */
 async function topicProgress(
   parts: ConsumeStatsParts,
   group: string,
-  topic: string,
-  queueCount: number,
+  found: Topic,
+  listedCount: number,
 ): Promise<ConsumeStats> {
-  const { stats } = parts
+  const { groupTopics, stats, store } = parts
   const { brokerName } = parts.config
+  const { name: topic } = found
   const offsetTable: ConsumeStats['offsetTable'] = []
   const isLite = parts.liteLags?.concerns(group, topic) === true
-  for (let queueId = 0; queueId < (isLite ? 1 : queueCount); queueId += 1) {
+  for (const queueId of isLite ? [0] : queueIdsOf(store, found)) {
+    const isListed = isLite || queueId < listedCount
+    if (!isListed && groupTopics.neededOffset(group, topic, queueId) === OFFSET_UNKNOWN) continue
     const offset = await (isLite ? liteProgress : queueProgress)(parts, group, topic, queueId)
-    offsetTable.push([{ brokerName, queueId, topic }, offset])
+    if (isListed || offset.consumerOffset < offset.brokerOffset || offset.loss !== undefined) {
+      offsetTable.push([{ brokerName, queueId, topic }, offset])
+    }
   }
   return { consumeTps: stats.groupGetTps(group, topic), offsetTable }
 }
@@ -143,10 +156,11 @@ async function queueProgress(
   topic: string,
   queueId: number,
 ): Promise<OffsetWrapper> {
-  const { store, groupTopics, offsets, retention, stats } = parts
-  // As in RocketMQ, messages of deleted segments still count as lag.
-  const hasLifetime = store.reads.expiry?.concerns(topic) === true
-  const minOffset = hasLifetime ? await store.reads.readMinOffset(topic, queueId) : 0
+  const { store, groupTopics, offsets, retention, stats, topics } = parts
+  // As in RocketMQ, messages of deleted segments still count as lag, until a consumer skips them.
+  const isUnread = queueId >= (topics.find(topic)?.config.readQueueNums ?? 0)
+  const startsAtMin = isUnread || store.reads.expiry?.concerns(topic) === true
+  const minOffset = startsAtMin ? await store.reads.readMinOffset(topic, queueId) : 0
   // A group that has left the topic needs nothing, and still shows its offset.
   const committed = offsets.get(group, topic, queueId)
   const offset = committed >= 0 ? committed : groupTopics.neededOffset(group, topic, queueId)

@@ -6,6 +6,7 @@ import type {
 } from '../../protocol/consume-progress.ts'
 import type { ConsumerOffsets } from '../offsets/consumer-offsets.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
+import { queueIdsOf } from '../topics/queue-ids.ts'
 import type { TopicConfigs } from '../topics/topic-configs.ts'
 import { storeTimeOf } from './store-time.ts'
 
@@ -25,10 +26,11 @@ export async function consumeTimeSpans(
   parts: TimeSpanParts,
   { topic, group }: QueryConsumeTimeSpanRequestHeader,
 ): Promise<QueueTimeSpan[]> {
-  const { queueCount } = parts.topics.existing(topic)
+  const found = parts.topics.existing(topic)
   const spans: QueueTimeSpan[] = []
-  for (let queueId = 0; queueId < queueCount; queueId += 1) {
+  for (const queueId of queueIdsOf(parts.store, found)) {
     const offset = parts.offsets.get(group, topic, queueId)
+    if (!found.hasQueue(queueId) && offset >= parts.store.maxQueueOffset(topic, queueId)) continue
     spans.push(await timeSpan(parts, topic, queueId, offset))
   }
   return spans

@@ -51,11 +51,14 @@ export interface DeliveryContext {
   readonly store: { tail(topic: string, queueId: number): QueueTail }
   readonly stats: { sendStats(topic: string): PutCounter }
   readonly deletions: { offsetOf(topic: string): number }
+  readonly topics: { queueIdFor(topic: string, queueId: number): number }
 }
 
-export function originalMessageOf({ store, stats, deletions }: DeliveryContext): OriginalMessage {
+export function originalMessageOf(context: DeliveryContext): OriginalMessage {
+  const { deletions, stats, store, topics } = context
   return new OriginalMessage({
-    tail: (topic, queueId) => store.tail(topic, queueId),
+    // A retry topic may have lost the queue while the message waited.
+    tail: (topic, queueId) => store.tail(topic, topics.queueIdFor(topic, queueId)),
     stats: (topic) => stats.sendStats(topic),
     deletedOffset: (topic) => deletions.offsetOf(topic),
   })

@@ -12,6 +12,7 @@ import { type ConsumerOffsets, OFFSET_UNKNOWN, topicAndGroup } from '../offsets/
 import type { GroupTopics } from '../offsets/group-topics.ts'
 import type { BrokerStats } from '../stats/broker-stats.ts'
 import { isSystemGroup, type SubscriptionGroups } from '../subscriptions/subscription-groups.ts'
+import { queueIdsOf } from '../topics/queue-ids.ts'
 import type { TopicConfigs } from '../topics/topic-configs.ts'
 import { OldestWaiting, type WaitingMessage } from './oldest-waiting.ts'
 
@@ -64,7 +65,7 @@ export class ProgressRows {
   }
 
   *write(writer: SnapshotWriter): Generator<void> {
-    const { clients, groupTopics, topics, groups, liteLags } = this.#parts
+    const { clients, groupTopics, topics, groups, liteLags, store } = this.#parts
     const before = this.#progress
     const present = new Map<string, GroupProgress>()
     const consuming = new Set<string>()
@@ -78,7 +79,7 @@ export class ProgressRows {
       present.set(key, progress)
       if (liteLags?.concerns(progress.group, progress.topic))
         this.#writeLite(writer, progress, liteLags)
-      else this.#writeGroup(writer, progress, found.queueCount)
+      else this.#writeGroup(writer, progress, queueIdsOf(store, found))
       yield
     }
     void this.#ages.read()
@@ -104,7 +105,7 @@ export class ProgressRows {
     }
   }
 
-  #writeGroup(writer: SnapshotWriter, progress: GroupProgress, queueCount: number): void {
+  #writeGroup(writer: SnapshotWriter, progress: GroupProgress, queueIds: readonly number[]): void {
     const { groupTopics, offsets, store, stats } = this.#parts
     const { key, group, topic, queues } = progress
     const pullOffsets = stats.pullsOf(group, topic)?.pullOffsets ?? []
@@ -113,7 +114,7 @@ export class ProgressRows {
     let lagSinceMs = Number.POSITIVE_INFINITY
     let readySinceMs = Number.POSITIVE_INFINITY
     const committed = offsets.committedIn(key)
-    for (let queueId = 0; queueId < queueCount; queueId += 1) {
+    for (const queueId of queueIds) {
       const committedOffset =
         committed?.get(queueId) ?? groupTopics.neededOffset(group, topic, queueId)
       if (committedOffset === OFFSET_UNKNOWN) continue

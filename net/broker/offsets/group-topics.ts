@@ -11,6 +11,7 @@
  * RocketMQ or an earlier release: they count as reading, and the next master records that.
  * A group reads its own retry topic as soon as that has had a message, also without an entry.
  */
+
 import { join } from 'node:path'
 import { describeError } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
@@ -35,6 +36,7 @@ import type { ClientRegistry } from '../clients/client-registry.ts'
 import type { ConsumerGroupInfo } from '../clients/consumer-group-info.ts'
 import { isBroadcastGroup } from '../subscriptions/group-attributes.ts'
 import { isSystemGroup, type SubscriptionGroups } from '../subscriptions/subscription-groups.ts'
+import { type QueueIdStore, queueIdsOf } from '../topics/queue-ids.ts'
 import type { TopicConfigs } from '../topics/topic-configs.ts'
 import type { TopicDeletions } from '../topics/topic-deletions.ts'
 import { type ConsumerOffsets, OFFSET_UNKNOWN, offsetKeyOf } from './consumer-offsets.ts'
@@ -75,7 +77,9 @@ const EntryShape = object<GroupTopic>({
 const GroupTopicTable = textMap(EntryShape)
 
 export interface GroupTopicsParts {
-  readonly store: FirstMessageStore & Pick<ThreadedStore, 'layout' | 'maxQueueOffset' | 'retention'>
+  readonly store: FirstMessageStore &
+    QueueIdStore &
+    Pick<ThreadedStore, 'layout' | 'maxQueueOffset' | 'retention'>
   readonly topics: Pick<TopicConfigs, 'find' | 'isSystem'>
   readonly groups: Pick<SubscriptionGroups, 'get' | 'onChange' | 'values'>
   readonly offsets: ConsumerOffsets
@@ -276,16 +280,17 @@ export class GroupTopics implements Capability {
   #hasRetries(group: string, topic: string): boolean {
     const { deletions, store, topics } = this.#parts
     if (topic !== RETRY_PREFIX + group || !this.concerns(group, topic)) return false
-    const queueCount = deletions.isPending(topic) ? 0 : (topics.find(topic)?.queueCount ?? 0)
-    for (let queueId = 0; queueId < queueCount; queueId += 1) {
-      if (store.maxQueueOffset(topic, queueId) > 0) return true
-    }
-    return false
+    if (deletions.isPending(topic) || topics.find(topic) === undefined) return false
+    return store.usedQueueIds(topic, 0).length > 0
   }
 
-  /** The members of a broadcasting group get only the messages that come after them. */
+  /**
+   * The members of a broadcasting group get only the messages that come after them. No group starts
+   * in a queue that was removed before it began.
+   */
   #startsAtZero(group: string, topic: string, queueId: number): boolean {
-    const { groups, store } = this.#parts
+    const { groups, store, topics } = this.#parts
+    if (topics.find(topic)?.hasQueue(queueId) === false) return false
     const config = groups.get(group)
     return !(config && isBroadcastGroup(config)) && hasFirstMessage(store, topic, queueId)
   }
@@ -336,11 +341,11 @@ export class GroupTopics implements Capability {
   }
 
   #begin(key: string): void {
-    const { deletions, topics } = this.#parts
+    const { deletions, store, topics } = this.#parts
     const [topic, group] = topicAndGroup(key)
-    const queueCount = deletions.isPending(topic) ? 0 : (topics.find(topic)?.queueCount ?? 0)
+    const queueIds = deletions.isPending(topic) ? [] : queueIdsOf(store, topics.find(topic))
     const entry = entryOf('since')
-    for (let queueId = 0; queueId < queueCount; queueId += 1) {
+    for (const queueId of queueIds) {
       const start = this.#presentStart(group, topic, queueId)
       if (start > 0) entry.starts.set(queueId, start)
     }

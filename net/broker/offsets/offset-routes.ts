@@ -1,4 +1,5 @@
 /** The requests of `net/protocol/consumer-offset.ts`. */
+
 import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { MIB } from '../../../engine/base/units.ts'
@@ -16,6 +17,7 @@ import type { Connection } from '../../remoting/connection.ts'
 import { createResponse, type RemotingCommand } from '../../remoting/remoting-command.ts'
 import { BrokerError } from '../base/broker-error.ts'
 import type { Route } from '../base/routes.ts'
+import type { ClientRegistry } from '../clients/client-registry.ts'
 import type { SubscriptionGroups } from '../subscriptions/subscription-groups.ts'
 import type { TopicConfigs } from '../topics/topic-configs.ts'
 import { type ConsumerOffsets, OFFSET_UNKNOWN } from './consumer-offsets.ts'
@@ -31,6 +33,7 @@ export interface OffsetRouteParts {
   readonly offsets: ConsumerOffsets
   readonly groupTopics: Pick<GroupTopics, 'neededOffset'>
   readonly groups: SubscriptionGroups
+  readonly clients: Pick<ClientRegistry, 'consumerGroup'>
   readonly topics: TopicConfigs
   readonly store: ThreadedStore
   readonly positions: Pick<ConsumerPositions, 'commit'>
@@ -73,7 +76,8 @@ function queryOffset(parts: OffsetRouteParts, request: RemotingCommand): Remotin
  * when its consumers have to choose.
  *
  * A group that reads the topic starts at the oldest message, if that is unconsumed. In a light
- * queue, every group does.
+ * queue, every group does. Consumers that want the end get the end of the time when their group
+ * began: they may come to this queue much later.
  *
  * If a queue still has its first message on the disk, a group starts there. RocketMQ does so only
  * when that message is in memory, but on Java 17 it takes every message for being in memory
@@ -85,7 +89,7 @@ function queryOffset(parts: OffsetRouteParts, request: RemotingCommand): Remotin
  * queue that never had a message.
  */
 function startOf(
-  { groupTopics, topics, store }: OffsetRouteParts,
+  { clients, groupTopics, topics, store }: OffsetRouteParts,
   group: string,
   topic: string,
   queueId: number,
@@ -98,7 +102,9 @@ function startOf(
   if (isEmpty && topic.startsWith(RETRY_PREFIX)) return undefined
   const start = groupTopics.neededOffset(group, topic, queueId)
   const isNew = start !== OFFSET_UNKNOWN && start <= first
-  return isEmpty || isNew || hasFirstMessage(store, topic, queueId) ? Math.max(first, 0) : undefined
+  if (isEmpty || isNew || hasFirstMessage(store, topic, queueId)) return Math.max(first, 0)
+  const wantsLast = clients.consumerGroup(group)?.consumeFromWhere === 'CONSUME_FROM_LAST_OFFSET'
+  return wantsLast && start !== OFFSET_UNKNOWN ? start : undefined
 }
 
 function updateOffset(

@@ -1,4 +1,5 @@
 /** ACK_MESSAGE (200051), CHANGE_MESSAGE_INVISIBLETIME (200053), BATCH_ACK_MESSAGE (200151). */
+
 import { lightNameOf } from '../../../engine/format/light-names.ts'
 import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { decodeHeader, encodeHeaderFields, type HeaderOf } from '../../protocol/header-table.ts'
@@ -19,6 +20,7 @@ import { createResponse, type RemotingCommand } from '../../remoting/remoting-co
 import { type HotHandler, HotOutcome } from '../../remoting/request-routes.ts'
 import { BrokerError } from '../base/broker-error.ts'
 import type { Capability } from '../base/capability.ts'
+import { isQueueOf } from '../topics/queue-ids.ts'
 import type { TopicConfigs } from '../topics/topic-configs.ts'
 import type { PopHandle, PopOperations } from './pop-operations.ts'
 
@@ -26,7 +28,7 @@ import type { PopHandle, PopOperations } from './pop-operations.ts'
 const BATCH_OFFSETS_MAX = 100_000
 
 export interface AckRouteParts {
-  readonly store: Pick<ThreadedStore, 'reads' | 'maxQueueOffset' | 'isLight'>
+  readonly store: Pick<ThreadedStore, 'reads' | 'maxQueueOffset' | 'isLight' | 'usedQueueIds'>
   readonly topics: TopicConfigs
   readonly pops: PopOperations
 }
@@ -116,7 +118,7 @@ function checkPosition({ store, topics }: AckRouteParts, header: AckHeader): voi
   const { topic, queueId, offset } = header
   // The name may have expired since.
   if (header.liteTopic || store.isLight(topic)) return
-  if (!topics.existing(topic).hasQueue(queueId)) {
+  if (!isQueueOf(store, topics.existing(topic), queueId)) {
     const remark = `topic ${topic} has no queue ${queueId}`
     throw new BrokerError(ResponseCode.MESSAGE_ILLEGAL, remark)
   }

@@ -2,6 +2,7 @@
  * Look-ups: by key (12), by id (33), offsets of a queue by time and at its ends (29-32), and its
  * units (321) (QueryMessageProcessor, AdminBrokerProcessor).
  */
+
 import { nextTurn } from '../../../engine/base/real-timers.ts'
 import { indexKeyHash, indexTagHash } from '../../../engine/format/index-format.ts'
 import { lightNameOf } from '../../../engine/format/light-names.ts'
@@ -38,6 +39,7 @@ import { readLiveRecord } from '../base/messages-by-key.ts'
 import { whenCaughtUp } from '../base/reput-wait.ts'
 import type { Route } from '../base/routes.ts'
 import type { ConsumerPositions } from '../offsets/consumer-positions.ts'
+import { isQueueOf } from '../topics/queue-ids.ts'
 import { offsetAtTime } from './offset-at-time.ts'
 import { type QueueUnitParts, queryQueueUnits } from './queue-unit-query.ts'
 
@@ -160,8 +162,8 @@ async function viewMessage(
 }
 
 /** Queues that no topic has are answered like in RocketMQ, but the store makes none for them. */
-function hasQueue({ topics }: QueryRouteParts, topic: string, queueId: number): boolean {
-  return topics.findForReading(topic)?.hasQueue(queueId) === true
+function hasQueue({ store, topics }: QueryRouteParts, topic: string, queueId: number): boolean {
+  return isQueueOf(store, topics.findForReading(topic), queueId)
 }
 
 async function searchOffset(

@@ -1,7 +1,9 @@
 /** Resets a group's offsets in the broker (AdminBrokerProcessor.resetOffsetInner). */
+
 import type { ResetOffsetRequestHeader } from '../../protocol/reset-offset.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { BrokerError } from '../base/broker-error.ts'
+import { isQueueOf, unreadQueueIdsOf } from '../topics/queue-ids.ts'
 import type { Topic } from '../topics/topic.ts'
 import { type QueueOffsets, type ResetParts, resetTarget } from './reset-parts.ts'
 
@@ -37,13 +39,18 @@ export async function resetInBroker(
 }
 
 async function allQueues(
-  { store }: ResetParts,
+  { groupTopics, store }: ResetParts,
   topic: Topic,
-  { timestamp }: ResetOffsetRequestHeader,
+  { group, timestamp }: ResetOffsetRequestHeader,
 ): Promise<Map<number, number>> {
   const targets = new Map<number, number>()
   for (let queueId = 0; queueId < topic.config.readQueueNums; queueId += 1) {
     targets.set(queueId, await resetTarget(store, topic.name, queueId, timestamp))
+  }
+  // Where no consumer reads, a reset can give up a lag, but must not make one.
+  for (const queueId of unreadQueueIdsOf(store, topic)) {
+    const target = await resetTarget(store, topic.name, queueId, timestamp)
+    if (target > groupTopics.neededOffset(group, topic.name, queueId)) targets.set(queueId, target)
   }
   return targets
 }
@@ -54,7 +61,7 @@ async function oneQueue(
   { queueId, offset = OFFSET_UNSET, timestamp }: ResetOffsetRequestHeader,
 ): Promise<Map<number, number>> {
   const { name } = topic
-  if (!topic.hasQueue(queueId)) throw refusal(`topic ${name} has no queue ${queueId}`)
+  if (!isQueueOf(store, topic, queueId)) throw refusal(`topic ${name} has no queue ${queueId}`)
   if (offset === OFFSET_UNSET) {
     return new Map([[queueId, await resetTarget(store, name, queueId, timestamp)]])
   }

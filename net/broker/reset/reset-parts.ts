@@ -4,6 +4,7 @@ import type { ResetOffsetBody } from '../../protocol/reset-offset.ts'
 import type { ClientRegistry } from '../clients/client-registry.ts'
 import type { ConsumerOffsets } from '../offsets/consumer-offsets.ts'
 import type { ConsumerPositions } from '../offsets/consumer-positions.ts'
+import type { GroupTopics } from '../offsets/group-topics.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 import { offsetAtTime } from '../query/offset-at-time.ts'
 import type { SubscriptionGroups } from '../subscriptions/subscription-groups.ts'
@@ -15,6 +16,7 @@ export interface ResetParts {
   readonly topics: TopicConfigs
   readonly groups: SubscriptionGroups
   readonly offsets: ConsumerOffsets
+  readonly groupTopics: Pick<GroupTopics, 'neededOffset'>
   readonly positions: Pick<ConsumerPositions, 'noteTold'>
   readonly clients: ClientRegistry
   /** Waiting pulls, which are answered at once after a reset. */

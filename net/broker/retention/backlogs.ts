@@ -1,4 +1,5 @@
 /** Finds and counts the messages that groups have not consumed. */
+
 import { nextTurn, performance } from '../../../engine/base/real-timers.ts'
 import type { ReadableQueue } from '../../../engine/queue/readable-queue.ts'
 import { type NowOrLater } from '../../../workers/read/store-reader.ts'
@@ -14,6 +15,8 @@ import type { GroupTopics } from '../offsets/group-topics.ts'
 import type { BrokerStats } from '../stats/broker-stats.ts'
 import { boundTopicOf } from '../subscriptions/group-attributes.ts'
 import type { SubscriptionGroups } from '../subscriptions/subscription-groups.ts'
+import { isQueueOf, queueIdsOf } from '../topics/queue-ids.ts'
+import type { Topic } from '../topics/topic.ts'
 import type { TopicConfigs } from '../topics/topic-configs.ts'
 import type { GroupQueue } from './lost-messages.ts'
 
@@ -46,9 +49,9 @@ export class Backlogs {
     this.#parts = parts
   }
 
-  /** Whether the queue is one that an application can still read. */
+  /** Whether an application needs the queue, even if `readQueueNums` hides it at present. */
   isRead({ group, topic, queueId }: GroupQueue): boolean {
-    return queueId < this.#queueCount(group, topic)
+    return isQueueOf(this.#parts.store, this.#topicOf(group, topic), queueId)
   }
 
   /**
@@ -85,8 +88,7 @@ export class Backlogs {
         sliceEndMs = performance.now() + SLICE_MS
       }
       const [topic, group] = topicAndGroup(key)
-      const queueCount = this.#queueCount(group, topic)
-      for (let queueId = 0; queueId < queueCount; queueId += 1) {
+      for (const queueId of queueIdsOf(store, this.#topicOf(group, topic))) {
         const offset = groupTopics.neededOffset(group, topic, queueId)
         if (offset === OFFSET_UNKNOWN || offset >= store.maxQueueOffset(topic, queueId)) continue
         const queue = store.readableQueue(topic, queueId)
@@ -143,11 +145,12 @@ export class Backlogs {
     return inFlight.length + Math.max(0, end - Math.max(start, popped.nextOffset))
   }
 
-  #queueCount(group: string, topic: string): number {
+  /** Undefined unless the group's offsets in the topic's queues count. */
+  #topicOf(group: string, topic: string): Topic | undefined {
     const { groups, groupTopics, offsets, store, topics } = this.#parts
     // A lite group reads the light queues of its topic instead, see light-backlogs.ts.
     const isLite = store.light !== undefined && boundTopicOf(groups.get(group)) === topic
-    if (isLite && offsets.committedIn(offsetKeyOf(topic, group)) === undefined) return 0
-    return groupTopics.concerns(group, topic) ? (topics.find(topic)?.config.readQueueNums ?? 0) : 0
+    if (isLite && offsets.committedIn(offsetKeyOf(topic, group)) === undefined) return undefined
+    return groupTopics.concerns(group, topic) ? topics.find(topic) : undefined
   }
 }

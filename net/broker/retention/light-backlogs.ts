@@ -5,6 +5,7 @@
  * A group needs the queues in which it has an offset. One that is bound to a parent also needs the
  * lite topics that nobody has read yet, or with a wildcard all of them.
  */
+
 import { describeError } from '../../../engine/base/errors.ts'
 import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
@@ -21,6 +22,7 @@ import type { GroupTopics } from '../offsets/group-topics.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 import { boundTopicOf, isWildcardGroup } from '../subscriptions/group-attributes.ts'
 import type { SubscriptionGroups } from '../subscriptions/subscription-groups.ts'
+import { queueIdsOf } from '../topics/queue-ids.ts'
 import type { TopicConfigs } from '../topics/topic-configs.ts'
 import type { GroupQueue } from './lost-messages.ts'
 import { describeHolders, describeUnknownHolders } from './segment-guard.ts'
@@ -197,7 +199,7 @@ export class LightBacklogs {
     const { store, topics } = this.#parts
     if (store.reads.expiry?.concerns(topic) !== true) return false
     const endOf = await store.reads.offsetsAt(this.#edgeOffset)
-    for (let queueId = 0; queueId < (topics.find(topic)?.queueCount ?? 0); queueId += 1) {
+    for (const queueId of queueIdsOf(store, topics.find(topic))) {
       const endOffset = await endOf(store.readableQueue(topic, queueId))
       if (endOffset > (await store.reads.readMinOffset(topic, queueId))) return false
     }

@@ -1,4 +1,5 @@
 /** Applies the attribute `reserve.time` of topics to the store's reader, on masters and slaves. */
+
 import { describeError } from '../../../engine/base/errors.ts'
 import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
@@ -6,6 +7,7 @@ import { type OnExpiring, TopicExpiry } from '../../../workers/retention/topic-e
 import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { lifetimeMsOf } from '../../protocol/reserve-time.ts'
 import type { GroupTopics } from '../offsets/group-topics.ts'
+import { queueIdsOf } from '../topics/queue-ids.ts'
 import type { TopicConfigs } from '../topics/topic-configs.ts'
 import type { Backlog } from './backlogs.ts'
 
@@ -80,7 +82,7 @@ export class TopicLifetimes {
       const nowMs = store.log.clock()
       if (expiresMs > nowMs + share * lifetimeMs) continue
       const groups = groupTopics.groupsOf(topic)
-      for (let queueId = 0; queueId < (topics.find(topic)?.queueCount ?? 0); queueId += 1) {
+      for (const queueId of queueIdsOf(store, topics.find(topic))) {
         const maxOffset = store.maxQueueOffset(topic, queueId)
         const lagging = groups
           .map((group) => ({ group, offset: groupTopics.neededOffset(group, topic, queueId) }))
@@ -124,7 +126,7 @@ export class TopicLifetimes {
     const { store, topics } = this.#parts
     const nowMs = store.log.clock()
     let expiresMs = Number.POSITIVE_INFINITY
-    for (let queueId = 0; queueId < (topics.find(topic)?.queueCount ?? 0); queueId += 1) {
+    for (const queueId of queueIdsOf(store, topics.find(topic))) {
       expiresMs = Math.min(expiresMs, await this.#expiry.sweep(topic, queueId))
     }
     const earliestMs = nowMs + schedule.lifetimeMs / SWEEP_COUNT_MAX

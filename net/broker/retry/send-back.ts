@@ -170,7 +170,7 @@ async function storeAgain(parts: SendBackParts, record: Buffer, retry: Retry): P
   const chosenLevel = retry.delayLevel || FIRST_DELAY_LEVEL + message.reconsumeTimes
   const delayLevel = isDead ? 0 : chosenLevel
   const properties = retryProperties(message, delayLevel)
-  const queueId = Math.floor(Math.random() * retry.queueNums)
+  const queueId = retry.topic.queueIdFor(Math.floor(Math.random() * retry.queueNums))
   const source = sourceOfRecord(record, view)
   source.reconsumeTimes += 1
   const deadLetterGroup = isDead ? retry.group : undefined

@@ -23,6 +23,7 @@ export class SendTarget {
   readonly sysFlag: number
   readonly stats: TopicSendStats
   readonly #writeQueueNums: number
+  readonly #topic: Topic
   /** Number of queues that a request may name: read queues count, too. */
   readonly queueCount: number
   readonly #places: (PutPlace | undefined)[] = []
@@ -45,14 +46,24 @@ export class SendTarget {
     this.#findTail = parts.findTail
     this.#writeQueueNums = topic.config.writeQueueNums
     this.queueCount = topic.queueCount
+    this.#topic = topic
   }
 
   /**
-   * The queue that a request names; a random one when it names none of this topic.
+   * The queue that a request names; a random one when it names none of this topic. A retry goes to
+   * a queue that its group reads.
    * @param isOneway the sender would never learn that its route is old, so another queue stands in
    * @throws {BrokerError} INVALID_PARAMETER for a queue that the topic does not have.
    */
   queueIdFor(header: SendMessageRequestHeader, connection: Connection, isOneway = false): number {
+    return this.#topic.queueIdFor(this.#askedQueueId(header, connection, isOneway))
+  }
+
+  #askedQueueId(
+    header: SendMessageRequestHeader,
+    connection: Connection,
+    isOneway: boolean,
+  ): number {
     const { queueId } = header
     // A redirected request has chosen among the queues of another topic.
     const isChosen = queueId >= 0 && header.topic === this.name

@@ -331,7 +331,16 @@ export class TopicConfigs implements Capability {
   createRetryTopic(group: string, queueNums: number, isUnit = false): Topic {
     const name = retryTopicOf(group)
     const topicSysFlag = isUnit ? unitFlagOf(name) : 0
-    return this.find(name) ?? this.put({ ...topicConfig(name, queueNums), topicSysFlag })
+    const known = this.find(name)
+    if (known === undefined) return this.put({ ...topicConfig(name, queueNums), topicSysFlag })
+    // It was made while the group wanted no retries.
+    if (known.queueCount > 0 || queueNums <= 0) return known
+    return this.put({ ...known.config, readQueueNums: queueNums, writeQueueNums: queueNums })
+  }
+
+  /** @internal The queue for a message that is meant for this one. See {@link Topic.queueIdFor}. */
+  queueIdFor(name: string, queueId: number): number {
+    return this.find(name)?.queueIdFor(queueId) ?? queueId
   }
 
   /** The topic of a group's dead letters. It is created if it is missing. */
@@ -359,6 +368,7 @@ export class TopicConfigs implements Capability {
       this.#topics.set(topic.name, topic)
       this.#byBytes.set(topic.nameBytes, 0, topic.nameBytes.length, 0, topic)
     } else {
+      topic.formerReadQueueNums = topic.config.readQueueNums
       topic.config = config
     }
     return topic

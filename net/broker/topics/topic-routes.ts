@@ -35,6 +35,8 @@ import { type RetryOwnerParts, removeTopicWithRetries } from './topic-removal.ts
 import { validateTopicName } from './topic-validator.ts'
 
 const QUEUE_NUMS_MAX = 0xffff
+/** A response has at most so many warnings. The log has all. */
+const WARNINGS_MAX = 100
 
 export interface TopicRouteParts extends RetryOwnerParts {
   readonly deletions: Pick<TopicDeletions, 'delete' | 'whenDone'>
@@ -42,6 +44,8 @@ export interface TopicRouteParts extends RetryOwnerParts {
   readonly config: Pick<BrokerConfig, 'enableLmq' | 'enableMixedMessageType'>
   /** Resolves when the name servers know of all changes, see `Registration.settled`. */
   readonly registered: () => Promise<void>
+  /** The warning about a topic's messages in queues that no consumer reads. @default none */
+  readonly describeStranded?: (topic: string) => string | undefined
   /** Whether this broker is a shard. @default false */
   readonly isShard?: boolean
 }
@@ -119,6 +123,7 @@ async function changeTopics(
   for (const { config } of asked) await deletions.whenDone(config.topicName)
   const configs = asked.map((topic) => changedConfig(parts, topic))
   for (const config of configs.filter(wantsWholeBatches)) await store.keepBatches(config.topicName)
+  const existing = configs.filter(({ topicName }) => topics.find(topicName) !== undefined)
   for (const config of configs) {
     // A topic that stays the same is no change for the name servers.
     if (isDeepStrictEqual(topics.find(config.topicName)?.config, config)) continue
@@ -126,7 +131,9 @@ async function changeTopics(
   }
   // The client will send to the new topic next, and needs its route.
   await parts.registered()
-  return createResponse(request, ResponseCode.SUCCESS)
+  const warnings = existing.flatMap(({ topicName }) => parts.describeStranded?.(topicName) ?? [])
+  const remark = warnings.slice(0, WARNINGS_MAX).join('\n') || undefined
+  return createResponse(request, ResponseCode.SUCCESS, { remark })
 }
 
 function changedConfig(parts: TopicRouteParts, { config, changes }: AskedTopic): TopicConfig {

@@ -1,3 +1,4 @@
+import { RETRY_PREFIX } from '../../protocol/system-topics.ts'
 import type { TopicConfig } from '../../protocol/topic-config.ts'
 import { isReadablePermission, isWritablePermission } from './permission.ts'
 
@@ -9,6 +10,8 @@ export class Topic {
   config: TopicConfig
   /** Number of the change of the table that created the topic; 0 for one that was loaded. */
   madeByChange = 0
+  /** @internal `readQueueNums` before the last change; 0 without one. */
+  formerReadQueueNums = 0
 
   constructor(config: TopicConfig) {
     this.name = config.topicName
@@ -24,6 +27,15 @@ export class Topic {
   /** Whether the topic has the queue, for reading or writing. */
   hasQueue(queueId: number): boolean {
     return queueId >= 0 && queueId < this.queueCount
+  }
+
+  /**
+   * @internal The queue for a message that is meant for this one. A retry goes to a queue that its
+   * group reads, whatever the group's `retryQueueNums` and the topic's `writeQueueNums` are.
+   */
+  queueIdFor(queueId: number): number {
+    if (!this.name.startsWith(RETRY_PREFIX)) return queueId
+    return queueId % Math.max(1, this.config.readQueueNums)
   }
 
   get isReadable(): boolean {

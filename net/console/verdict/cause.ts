@@ -4,6 +4,7 @@ import type { Sentence, Step } from '../answers.ts'
 export type CauseCode =
   | 'switched-off'
   | 'topic-not-readable'
+  | 'queue-not-read'
   | 'nobody-connected'
   | 'not-connected-to-broker'
   | 'nobody-subscribes'

@@ -29,6 +29,22 @@ const topicNotReadable: Rule = ({ queue }, { isReadable }) =>
         steps: [{ text: t('Topic settings'), to: topicPage(queue.topic) }],
       }
 
+const queueNotRead: Rule = ({ queue: { brokerName, queueId, topic } }, { readQueueCount }) =>
+  readQueueCount === undefined || queueId < readQueueCount
+    ? undefined
+    : {
+        code: 'queue-not-read',
+        clause: [
+          t('no consumer reads queue {queueId}, because readQueueNums is {count} on {broker}', {
+            queueId,
+            count: readQueueCount,
+            broker: brokerName,
+          }),
+        ],
+        detail: [t('Raise it until the group has caught up, or reset the offsets of the group.')],
+        steps: [{ text: t('Topic settings'), to: topicPage(topic) }],
+      }
+
 /** Consumers behind a RocketMQ proxy may be unknown to the brokers, but then the group moves. */
 const nobodyConnected: Rule = (facts, { consumers, otherBrokers }) => {
   if (consumers.length > 0 || otherBrokers.length > 0 || isMoving(facts)) return undefined
@@ -57,7 +73,9 @@ const notConnectedToBroker: Rule = (facts, { consumers, otherBrokers }) => {
 }
 
 export const settingCause: Rule = (facts, inspection) =>
-  switchedOff(facts, inspection) ?? topicNotReadable(facts, inspection)
+  switchedOff(facts, inspection) ??
+  topicNotReadable(facts, inspection) ??
+  queueNotRead(facts, inspection)
 
 export const connectionCause: Rule = (facts, inspection) =>
   nobodyConnected(facts, inspection) ?? notConnectedToBroker(facts, inspection)

@@ -30,6 +30,8 @@ export interface Inspection {
   readonly isEnabled: boolean
   /** False when the topic's permission does not allow reading. */
   readonly isReadable: boolean
+  /** The topic's `readQueueNums`, if the broker has told it. */
+  readonly readQueueCount?: number | undefined
   /** Resource of a consume limit that has delayed requests since the previous inspection. */
   readonly limitedBy: string | undefined
   /** Whether each consumer gets all messages and keeps its own offsets. */

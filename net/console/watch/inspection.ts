@@ -16,6 +16,7 @@ export interface QueueSettings {
   readonly isEnabled: boolean
   /** False when the topic's permission does not allow reading. */
   readonly isReadable: boolean
+  readonly readQueueCount?: number | undefined
   /** Resource of a consume limit that has delayed requests since the previous inspection. */
   readonly limitedBy: string | undefined
 }

@@ -214,6 +214,7 @@ export class LateGroups {
     return {
       isEnabled: own?.consumeEnable !== false,
       isReadable: (permission & PERMISSION.READ) !== 0,
+      readQueueCount: topic?.readQueueNums,
     }
   }
 }

@@ -35,7 +35,8 @@ describe('the cause of a group that is behind', () => {
   it.each([
     ['switched-off', { isEnabled: false }],
     ['topic-not-readable', { isReadable: false }],
-    ['nobody-connected', { consumers: [] }],
+    ['queue-not-read', { readQueueCount: 3 }],
+    ['nobody-connected', { consumers: [], readQueueCount: 4 }],
     ['not-connected-to-broker', { consumers: [], otherBrokers: ['broker-b'] }],
   ])('is %s when only the broker knows it', (code, inspection) => {
     expect(causeOf(factsWith({ inspection: inspectionWith(inspection) }))?.code).toBe(code)

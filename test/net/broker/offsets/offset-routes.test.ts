@@ -81,9 +81,7 @@ beforeEach(async () => {
   }
   const positions = new ConsumerPositions({ ...parts, reused: new ReusedOffsets(parts) })
   const groupTopics = { neededOffset: () => -1 }
-  live = await LiveRoutes.start(
-    offsetRoutes({ logger: silentLogger, groupTopics, offsets, groups, topics, store, positions }),
-  )
+  live = await LiveRoutes.start(offsetRoutes({ ...parts, groupTopics, groups, positions }))
   peer = live.peer()
 })
 afterEach(async () => {

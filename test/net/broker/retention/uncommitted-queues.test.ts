@@ -20,6 +20,13 @@ const BACKLOGS = {
     await retries.send(large(23), { queueId: 1 })
     return retries
   },
+  async 'messages in a queue that the topic has lost'(running: PopBroker) {
+    const reader = await running.subscribe(2)
+    await commit(reader, 0)
+    await reader.send(large(23), { queueId: 1 })
+    await reader.createTopic(1)
+    return reader
+  },
   async 'messages from before the first commit in another queue'(running: PopBroker) {
     const reader = await running.subscribe(2)
     await reader.send(large(23), { queueId: 1 })
@@ -70,4 +77,19 @@ test.each([
   await reader.demand(RequestCode.HEART_BEAT, {}, { clientID: 'one', consumerDataSet })
   await commit(reader, 0)
   expect(await reader.progress()).toMatchObject({ lag })
+})
+
+test('a consumer that comes late to an old queue starts where its group began', async () => {
+  await using running = await PopBroker.start({ store })
+  const reader = await running.subscribe(2)
+  await reader.send(large(13), { queueId: 1 })
+  await expire(running)
+  await until(() => running.broker.store.minQueueOffset(reader.topic, 1) === 10)
+  const consumerDataSet = [{ groupName: reader.group }]
+  await reader.demand(RequestCode.HEART_BEAT, {}, { clientID: 'one', consumerDataSet })
+  await commit(reader, 0)
+  await reader.send(['meanwhile'], { queueId: 1 })
+  const fields = { consumerGroup: reader.group, topic: reader.topic, queueId: 1 }
+  const { extFields } = await reader.demand(RequestCode.QUERY_CONSUMER_OFFSET, fields)
+  expect(extFields.get('offset')).toBe('13')
 })

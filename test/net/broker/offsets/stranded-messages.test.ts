@@ -1,0 +1,63 @@
+/** Goal: messages in queues beyond `readQueueNums` count, but only for groups that miss them. */
+import { expect, test } from 'vitest'
+import { RequestCode } from '../../../../net/protocol/request-code.ts'
+import { numbered, PopBroker, Subscription } from '../pop/pop-broker.ts'
+import { commit } from '../retention/losses.ts'
+
+/** Its group has five messages to read in queue 3. */
+async function behind(running: PopBroker): Promise<Subscription> {
+  const reader = await running.subscribe(4)
+  await commit(reader, 0)
+  await reader.send(numbered(5), { queueId: 3 })
+  return reader
+}
+
+const lagOf = async (reader: Subscription) => (await reader.progress()).lag
+const warnings = ({ log }: PopBroker) => log.filter((line) => line.includes('no consumer can read'))
+
+function reset({ group, topic }: Subscription, timestamp: number): Record<string, string | number> {
+  return { group, topic, timestamp, isForce: 'true' }
+}
+
+test.each([2, 4])(
+  'with %i write queues, they are lag and are logged, also after a restart',
+  async (writeQueueNums) => {
+    await using running = await PopBroker.start()
+    const reader = await behind(running)
+    await reader.createTopic(2, { writeQueueNums })
+    expect(await lagOf(reader)).toBe(5)
+    await reader.createTopic(2, { writeQueueNums, perm: 4 })
+    expect(warnings(running)).toEqual([
+      `topic ${reader.topic} has unconsumed messages that no consumer can read ` +
+        'with readQueueNums=2: ' +
+        `5 for group ${reader.group}. Set readQueueNums to 4 until they are consumed`,
+    ])
+    await running.broker.close()
+    await running.open()
+    expect(await lagOf(reader)).toBe(5)
+  },
+)
+
+test('a reset gives them up, and a later one does not bring them back', async () => {
+  await using running = await PopBroker.start()
+  const reader = await behind(running)
+  await reader.createTopic(2)
+  for (const timestamp of [-1, 0]) {
+    await reader.demand(RequestCode.INVOKE_BROKER_TO_RESET_OFFSET, reset(reader, timestamp))
+    expect(await lagOf(reader)).toBe(0)
+  }
+})
+
+test('a drained queue leaves no trace, also for a group that begins later', async () => {
+  await using running = await PopBroker.start()
+  const reader = await behind(running)
+  await reader.ack(...(await reader.take(5)))
+  await reader.createTopic(2)
+  const later = new Subscription(running.ask, reader.topic)
+  await commit(later, 0)
+  for (const { group } of [reader, later]) {
+    const { body } = await reader.demand(RequestCode.GET_CONSUME_STATS, { consumerGroup: group })
+    expect(body.toString().match(/"queueId":\d/g)).toEqual(['"queueId":0', '"queueId":1'])
+  }
+  expect(warnings(running)).toEqual([])
+})
