@@ -183,10 +183,11 @@ test(
         'retention.md: Keeping them',
         'retention.md: Retention per topic',
         'retention.md: With a tier',
+        'admin.md: Removing queues',
       ],
       programs: ['jq'],
     },
-    async (host, keep, perTopic, withTier) => {
+    async (host, keep, perTopic, withTier, removeQueues) => {
       const expectTopic = async (name: string, queues: number[], attributes: object) => {
         const query = `.topicConfigTable.${name} | [.readQueueNums, .writeQueueNums, .attributes]`
         const saved = await host.run(`jq '${query}' agena-data/config/topics.json`)
@@ -205,6 +206,11 @@ test(
       await expectTopic('Quotes', [5, 3], {})
       await host.run(withTier)
       await expectTopic('Audit', [16, 12], { 'reserve.time': '365d' })
+      await host.run('agena admin updateTopic -c DefaultCluster -t Orders')
+      await host.run('echo one | agena produce -t Orders')
+      await host.run('agena consume -t Orders -g billing --count 1')
+      await host.run(removeQueues)
+      await expectTopic('Orders', [4, 4], {})
     },
   ),
 )

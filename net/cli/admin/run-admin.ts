@@ -59,9 +59,14 @@ async function execute(
 ): Promise<void> {
   const cluster = clusterOptions(nameServers.join(';'))
   const reported = new Set<string>()
+  const warnings = new Set<string>()
   const context: AdminContext = {
     cluster,
     isJson,
+    warn: (text) => {
+      if (!warnings.has(text)) process.stderr.write(`warning: ${text}\n`)
+      warnings.add(text)
+    },
     hasFailed: () => reported.size > 0,
     report: (error) => {
       process.exitCode = EXIT_FAILURE

@@ -1,4 +1,5 @@
 /** Files with the settings of many topics or groups: a JSON list, or the table of a broker. */
+
 import { readFile } from 'node:fs/promises'
 import { ProtocolError } from '../../protocol/errors.ts'
 import { decodeFile, type JsonShape, list } from '../../protocol/json-shape.ts'
@@ -14,26 +15,37 @@ import {
 } from '../../protocol/system-topics.ts'
 import { TextEncodingError } from '../../protocol/text-encoding.ts'
 import { TopicConfig, TopicConfigTable } from '../../protocol/topic-config.ts'
+import { namedIn, type SettingsChange } from './kept-settings.ts'
 import { isUserGroup } from './user-tables.ts'
 
 /** @throws {ProtocolError} @throws {TextEncodingError} both with the file's name */
-export function topicsInFile(path: string): Promise<TopicConfig[]> {
-  const shape = listOrTable(TopicConfig, 'topicConfigTable', (...table) => {
-    const topics = TopicConfigTable.read(...table).topicConfigTable
-    const own = new Set([...topics.keys()].flatMap(ownTopicsNamedBy))
-    return [...topics.values()].filter(({ topicName }) => {
-      return !isSystemTopic(topicName) && !own.has(topicName)
-    })
-  })
+export function topicsInFile(path: string): Promise<SettingsChange<TopicConfig>[]> {
+  const shape = listOrTable(
+    TopicConfig,
+    (one) => one.topicName,
+    'topicConfigTable',
+    (...table) => {
+      const topics = TopicConfigTable.read(...table).topicConfigTable
+      const own = new Set([...topics.keys()].flatMap(ownTopicsNamedBy))
+      return [...topics.values()].filter(({ topicName }) => {
+        return !isSystemTopic(topicName) && !own.has(topicName)
+      })
+    },
+  )
   return decodeNamed(shape, path)
 }
 
 /** @throws as {@link topicsInFile} */
-export function groupsInFile(path: string): Promise<SubscriptionGroupConfig[]> {
-  const shape = listOrTable(SubscriptionGroupConfig, 'subscriptionGroupTable', (...table) => {
-    const groups = SubscriptionGroupTable.read(...table).subscriptionGroupTable
-    return [...groups.values()].filter(({ groupName }) => isUserGroup(groupName))
-  })
+export function groupsInFile(path: string): Promise<SettingsChange<SubscriptionGroupConfig>[]> {
+  const shape = listOrTable(
+    SubscriptionGroupConfig,
+    (one) => one.groupName,
+    'subscriptionGroupTable',
+    (...table) => {
+      const groups = SubscriptionGroupTable.read(...table).subscriptionGroupTable
+      return [...groups.values()].filter(({ groupName }) => isUserGroup(groupName))
+    },
+  )
   return decodeNamed(shape, path)
 }
 
@@ -47,16 +59,26 @@ function ownTopicsNamedBy(topic: string): string[] {
 
 function listOrTable<Entry extends { readonly attributes: Map<string, string> }>(
   entry: JsonShape<Entry>,
+  nameOf: (entry: Entry) => string,
   member: string,
   readTable: JsonShape<Entry[]>['read'],
-): JsonShape<Entry[]> {
+): JsonShape<SettingsChange<Entry>[]> {
   const entries = list(entry)
+  const changeOf = (asked: Entry, given: object): SettingsChange<Entry> => {
+    return { name: nameOf(asked), asked, named: namedIn(given) }
+  }
   return {
-    ...entries,
+    write: (changes) => entries.write(changes.map(({ asked }) => asked)),
     read(value, path, misspelt) {
-      if (Array.isArray(value)) return entries.read(value, path, misspelt)
+      if (Array.isArray(value)) {
+        return entries
+          .read(value, path, misspelt)
+          .map((one, at) => changeOf(one, Object(value[at])))
+      }
       if (typeof value === 'object' && value !== null && member in value) {
-        return readTable(value, path, misspelt).map(withAttributeChanges)
+        return readTable(value, path, misspelt).map((one) =>
+          changeOf(withAttributeChanges(one), one),
+        )
       }
       const message = `it must contain a JSON list, or an object with ${member}`
       throw new ProtocolError('PROTOCOL_BODY_INVALID', path, message)

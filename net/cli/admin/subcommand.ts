@@ -46,6 +46,8 @@ export interface AdminContext {
   readonly isJson: boolean
   /** Reports a failure that does not stop the command. Its exit code is 1 then. */
   readonly report: (error: unknown) => void
+  /** Prints a line on standard error, once. */
+  readonly warn: (text: string) => void
   /** Whether a failure has been reported. */
   readonly hasFailed: () => boolean
 }

@@ -1,5 +1,4 @@
 /** The options `-b` and `-c`, with which most subcommands choose brokers. */
-import process from 'node:process'
 import type { AdminClient, BrokerTarget } from '../../client/admin/index.ts'
 import type { Reach } from '../../client/admin/missing-brokers.ts'
 import { withoutFailures } from './reported.ts'
@@ -104,7 +103,7 @@ export async function comparedTables<T>(
     const places = [...variants].map(([text, brokers]) => {
       return `${text === undefined ? 'missing' : 'one version'} on ${brokers.join(', ')}`
     })
-    process.stderr.write(`warning: brokers disagree on ${name}: ${places.join('; ')}\n`)
+    context.warn(`brokers disagree on ${name}: ${places.join('; ')}`)
   }
   return tables
 }

@@ -188,19 +188,34 @@ export class TopicAdmin {
 
   /** Creates a topic on a broker, or changes it. */
   async save(broker: BrokerTarget, settings: TopicSettings): Promise<void> {
+    await this.change(broker, settings)
+  }
+
+  /** @internal Like {@link save}. @returns the broker's warnings, one per line */
+  async change(broker: BrokerTarget, settings: TopicSettings): Promise<string | undefined> {
     requireOptions(settings)
     const { attributeChanges, topicName, ...rest } = settings
     const template = { topic: topicName, defaultTopic: TEMPLATE_TOPIC }
     const header = { ...rest, ...template, attributes: attributeChanges }
     const extFields = requestFields(CreateTopicRequestHeader, header)
-    await this.#calls.broker(broker, RequestCode.UPDATE_AND_CREATE_TOPIC, { extFields })
+    const code = RequestCode.UPDATE_AND_CREATE_TOPIC
+    return (await this.#calls.broker(broker, code, { extFields })).remark
   }
 
   /** Creates or changes many topics in one request. */
   async saveAll(broker: BrokerTarget, configs: readonly TopicConfig[]): Promise<void> {
+    await this.changeAll(broker, configs)
+  }
+
+  /** @internal Like {@link saveAll}. @returns as {@link change} */
+  async changeAll(
+    broker: BrokerTarget,
+    configs: readonly TopicConfig[],
+  ): Promise<string | undefined> {
     const topicConfigList = [...listOf('configs', configs)]
     const body = requestBody('configs', CreateTopicListRequestBody, { topicConfigList })
-    await this.#calls.broker(broker, RequestCode.UPDATE_AND_CREATE_TOPIC_LIST, { body })
+    const code = RequestCode.UPDATE_AND_CREATE_TOPIC_LIST
+    return (await this.#calls.broker(broker, code, { body })).remark
   }
 
   /** Deletes a topic with its messages from one broker. */

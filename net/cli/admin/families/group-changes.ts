@@ -7,6 +7,7 @@ import { RequestCode } from '../../../protocol/request-code.ts'
 import { defaultSubscriptionGroup, GroupRetryPolicy } from '../../../protocol/subscription-group.ts'
 import { deadLetterTopicOf, retryTopicOf } from '../../../protocol/system-topics.ts'
 import { groupConfigText } from '../group-text.ts'
+import { namedIn, updateEach } from '../kept-settings.ts'
 import { groupsInFile } from '../settings-files.ts'
 import { optional, required, subcommand, type ValueKind } from '../subcommand.ts'
 import { changeEach, TARGET_NAMES, TARGET_OPTIONS, targetsOf } from '../targets.ts'
@@ -49,7 +50,8 @@ export const groupChangeCommands = [
   subcommand({
     name: 'updateSubGroup',
     about:
-      'Creates a consumer group, or changes it. Settings that are not given get their default.',
+      'Creates a consumer group, or changes it. -q and -o stay unless they are given. ' +
+      'Other settings get their default.',
     options: {
       ...TARGET_OPTIONS,
       groupName: GROUP_OPTION,
@@ -92,10 +94,17 @@ export const groupChangeCommands = [
     },
     oneOf: TARGET_NAMES,
     ask: async (admin, { broker, cluster, ...given }, context) => {
-      const settings = settingsOf(given)
+      const change = { name: given.groupName, asked: settingsOf(given), named: namedIn(given) }
       const targets = await targetsOf(admin, { broker, cluster }, context, 'masters')
-      const brokers = await changeEach(targets, context, (one) => admin.groups.save(one, settings))
-      return { settings, brokers }
+      const updated = await updateEach(targets, context, {
+        kind: 'group',
+        changes: [change],
+        // The request for a single group would create it.
+        read: (one) => admin.groups.configs(one),
+        save: (one, [settings]) => admin.groups.save(one, settings!),
+      })
+      const settings = updated[0]?.settings[0] ?? change.asked
+      return { settings, brokers: updated.map(({ address }) => address) }
     },
     text: ({ brokers, settings }) => {
       const lines = brokers.map((broker) => `create subscription group to ${broker} success.`)
@@ -109,9 +118,18 @@ export const groupChangeCommands = [
     options: { ...TARGET_OPTIONS, path: required('f', 'filename', 'the file', PATH) },
     oneOf: TARGET_NAMES,
     ask: async (admin, { path, ...target }, context) => {
-      const groups = await groupsInFile(path)
-      const brokers = await targetsOf(admin, target, context, 'masters')
-      return changeEach(brokers, context, (broker) => admin.groups.saveAll(broker, groups))
+      const changes = await groupsInFile(path)
+      const updated = await updateEach(
+        await targetsOf(admin, target, context, 'masters'),
+        context,
+        {
+          kind: 'group',
+          changes,
+          read: (broker) => admin.groups.configs(broker),
+          save: (broker, groups) => admin.groups.saveAll(broker, groups),
+        },
+      )
+      return updated.map(({ address }) => address)
     },
     text: (brokers, { cluster }) =>
       brokers.map((broker) => {

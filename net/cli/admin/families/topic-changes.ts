@@ -1,5 +1,6 @@
-import type { AdminClient, TopicSettings } from '../../../client/admin/index.ts'
+import type { AdminClient, BrokerTarget, TopicSettings } from '../../../client/admin/index.ts'
 import { NAMESPACE_ORDER_TOPIC_CONFIG as namespace } from '../../../protocol/kv-config.ts'
+import { namedIn, type SettingsChange, updateEach } from '../kept-settings.ts'
 import { topicsInFile } from '../settings-files.ts'
 import { type AdminContext, optional, required, subcommand } from '../subcommand.ts'
 import {
@@ -39,7 +40,9 @@ const SYS_FLAG = { unit: 1, unitSubscription: 2 }
 export const topicChangeCommands = [
   subcommand({
     name: 'updateTopic',
-    about: 'Creates a topic, or changes it.',
+    about:
+      'Creates a topic, or changes it. Queue counts and -o stay unless they are given. ' +
+      'Other settings get their default.',
     options: {
       ...TARGET_OPTIONS,
       topicName: TOPIC_OPTION,
@@ -52,19 +55,30 @@ export const topicChangeCommands = [
       hasUnitSubscription: optional('s', 'hasUnitSub', 'whether units read it', TRUE_OR_FALSE),
     },
     oneOf: TARGET_NAMES,
-    ask: (admin, options, context) =>
-      saveTopic(admin, options, context, {
-        topicName: options.topicName,
-        readQueueNums: options.readQueues ?? QUEUE_COUNT_DEFAULT,
-        writeQueueNums: options.writeQueues ?? QUEUE_COUNT_DEFAULT,
-        perm: options.permission ?? PERMISSION_DEFAULT,
+    ask: (admin, options, context) => {
+      const { hasUnitSubscription, isUnit, topicName } = options
+      const given = {
+        topicName,
+        readQueueNums: options.readQueues,
+        writeQueueNums: options.writeQueues,
+        perm: options.permission,
+        topicSysFlag: isUnit ?? hasUnitSubscription,
+        order: options.isOrdered,
+      }
+      const asked = {
+        topicName,
+        readQueueNums: given.readQueueNums ?? QUEUE_COUNT_DEFAULT,
+        writeQueueNums: given.writeQueueNums ?? QUEUE_COUNT_DEFAULT,
+        perm: given.perm ?? PERMISSION_DEFAULT,
         topicFilterType: 'SINGLE_TAG',
         topicSysFlag:
-          (options.isUnit === true ? SYS_FLAG.unit : 0) |
-          (options.hasUnitSubscription === true ? SYS_FLAG.unitSubscription : 0),
-        order: options.isOrdered === true,
+          (isUnit === true ? SYS_FLAG.unit : 0) |
+          (hasUnitSubscription === true ? SYS_FLAG.unitSubscription : 0),
+        order: given.order === true,
         attributeChanges: options.attributes,
-      }),
+      }
+      return saveTopic(admin, options, context, { name: topicName, asked, named: namedIn(given) })
+    },
     text: ({ brokers, orderConf, settings }, { broker }) => {
       if (brokers.length === 0) return []
       const scope = broker === undefined ? 'cluster' : 'broker'
@@ -80,9 +94,19 @@ export const topicChangeCommands = [
     options: { ...TARGET_OPTIONS, path: required('f', 'filename', 'the file', PATH) },
     oneOf: TARGET_NAMES,
     ask: async (admin, { path, ...target }, context) => {
-      const topics = await topicsInFile(path)
-      const brokers = await targetsOf(admin, target, context, 'masters')
-      return changeEach(brokers, context, (broker) => admin.topics.saveAll(broker, topics))
+      const changes = await topicsInFile(path)
+      const updated = await updateEach(
+        await targetsOf(admin, target, context, 'masters'),
+        context,
+        {
+          kind: 'topic',
+          changes,
+          read: (broker) => admin.topics.configs(broker),
+          save: async (broker, topics) =>
+            warnOfQueues(context, broker, topics, await admin.topics.changeAll(broker, topics)),
+        },
+      )
+      return updated.map(({ address }) => address)
     },
     text: (brokers) =>
       brokers.map((broker) => {
@@ -146,15 +170,31 @@ async function saveTopic(
   admin: AdminClient,
   target: Target,
   context: AdminContext,
-  settings: TopicSettings,
+  change: SettingsChange<TopicSettings>,
 ): Promise<SavedTopic> {
   const targets = await targetsOf(admin, target, context, 'masters')
-  const brokers = await changeEach(targets, context, (one) => admin.topics.save(one, settings))
-  if (!settings.order || brokers.length === 0) return { settings, brokers }
+  const { name, named } = change
+  const updated = await updateEach(targets, context, {
+    kind: 'topic',
+    changes: [change],
+    read: async (broker) => new Map([[name, await admin.topics.config(broker, name)]]),
+    save: async (broker, topics) =>
+      warnOfQueues(context, broker, topics, await admin.topics.change(broker, topics[0]!)),
+  })
+  const brokers = updated.map(({ address }) => address)
+  const settings = updated[0]?.settings[0] ?? change.asked
+  // An order that only stays leaves the queues that `updateOrderConf` may have set.
+  const setsOrder = updated.some(({ before, settings: [saved] }) => {
+    const isResized = saved!.writeQueueNums !== before.get(name)?.writeQueueNums
+    return saved!.order && (named.has('order') || isResized)
+  })
+  if (!setsOrder) return { settings, brokers }
   const known = (await admin.brokers.list()).filter(({ address }) => brokers.includes(address))
-  const added = known.map(({ brokerName }) => `${brokerName}:${settings.writeQueueNums}`)
+  const added = known.map(({ address, brokerName }) => {
+    return `${brokerName}:${updated[brokers.indexOf(address)]!.settings[0]!.writeQueueNums}`
+  })
   const orderConf = added.join(';')
-  const key = settings.topicName
+  const key = name
   // Brokers that were not reached keep their queues, or sharding keys would move.
   const before =
     target.broker === undefined && !context.hasFailed() ? '' : await orderConfOf(admin, key)
@@ -163,6 +203,24 @@ async function saveTopic(
   })
   await admin.nameServers.putValue({ namespace, key, value: [...kept, ...added].join(';') })
   return { settings, brokers, orderConf }
+}
+
+/** @param remark the broker's warnings, with the numbers of messages that it cannot deliver now */
+function warnOfQueues(
+  { warn }: AdminContext,
+  broker: BrokerTarget,
+  topics: readonly TopicSettings[],
+  remark: string | undefined,
+): void {
+  for (const line of remark?.split('\n') ?? [])
+    if (line !== '') warn(`${addressOf(broker)}: ${line}`)
+  for (const { readQueueNums, topicName, writeQueueNums } of topics) {
+    if (writeQueueNums <= readQueueNums) continue
+    warn(
+      `topic ${topicName}: producers write ${writeQueueNums} queues, ` +
+        `but consumers read only ${readQueueNums}`,
+    )
+  }
 }
 
 async function changePermission(
