@@ -54,13 +54,61 @@ export const LOSS_MUTANTS: readonly Mutant[] = [
     test: 'test:slow group-restart',
   },
   {
+    // The filter of a member that has left stays.
+    name: 'filter-outlives-member',
+    edits: [
+      {
+        path: 'net/broker/clients/member-subscriptions.ts',
+        from: '    this.#kinds.delete(kind.key)',
+        to: '    if (kind.key.length < 0) this.#kinds.delete(kind.key)',
+      },
+    ],
+    test: 'test member-filters',
+  },
+  {
+    // Only the queues of the settings count as lag.
+    name: 'removed-queues-hidden',
+    edits: [
+      {
+        path: 'net/broker/topics/queue-ids.ts',
+        from: 'usedQueueIds(topic.name, topic.queueCount)',
+        to: 'usedQueueIds(topic.name, Infinity)',
+      },
+    ],
+    test: 'test:crash cluster/deployments',
+  },
+  {
+    // A retry goes to a queue that nobody reads.
+    name: 'retry-in-unread-queue',
+    edits: [
+      {
+        path: 'net/broker/topics/topic.ts',
+        from: 'queueId % Math.max(1, this.config.readQueueNums)',
+        to: 'queueId',
+      },
+    ],
+    test: 'test retry-queues',
+  },
+  {
+    // A broadcasting consumer starts a later queue at its end.
+    name: 'later-queue-from-end',
+    edits: [
+      {
+        path: 'net/client/consumer/start-offset.ts',
+        from: 'beginning.timeMs) - CLOCK_SKEW_MS',
+        to: 'beginning.timeMs) + CLOCK_SKEW_MS',
+      },
+    ],
+    test: 'test:crash cluster/deployments',
+  },
+  {
     // A group reads its retry topic only from its first commit there.
     name: 'first-retries-not-kept',
     edits: [
       {
         path: 'net/broker/offsets/group-topics.ts',
-        from: 'queueId) > 0) return true',
-        to: 'queueId) < 0) return true',
+        from: 'usedQueueIds(topic, 0).length > 0',
+        to: 'usedQueueIds(topic, 0).length < 0',
       },
     ],
     test: 'test uncommitted-queues',
