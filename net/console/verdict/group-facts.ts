@@ -12,6 +12,8 @@ export interface GroupFacts {
   readonly behindMs: number
   /** How long the group has not moved in that queue while it was watched. */
   readonly unmovedMs: number
+  /** Whether it has moved there at all while it was watched. */
+  readonly hasMoved: boolean
   /** Messages that wait in all queues. */
   readonly waitingCount: number
   /** Undefined until the group was watched for some seconds. */
@@ -22,6 +24,19 @@ export interface GroupFacts {
   readonly inspection: Inspection | undefined
   /** That of any queue of the topic. Under a rate limit, the queue that waits longest changes. */
   readonly topicInspection: Inspection | undefined
+}
+
+/** A queue that did not move for this long stands still, whatever the others do. */
+const UNMOVED_MS = 30_000
+/** A commit can follow its message this much later. */
+const COMMIT_MS = 6_000
+
+/**
+ * Whether the group was seen to work through the backlog of that queue. Otherwise one message may
+ * block it, and the group's rates, which are those of its other queues, explain nothing.
+ */
+export function isAdvancing({ behindMs, hasMoved, unmovedMs }: GroupFacts): boolean {
+  return hasMoved && unmovedMs < UNMOVED_MS && behindMs - unmovedMs > COMMIT_MS
 }
 
 /** Answers of the broker that has the queue, and of the consumers connected to it. */

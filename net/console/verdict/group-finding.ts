@@ -7,14 +7,17 @@ import { doneInMs, type Pace } from '../watch/group-track.ts'
 import type { Cause } from './cause.ts'
 import { connectionCause, groupPage, settingCause, topicPage } from './connection-causes.ts'
 import { divisionCause } from './division-causes.ts'
-import type { ConsumerAnswer, GroupFacts, Inspection } from './group-facts.ts'
+import {
+  type ConsumerAnswer,
+  type GroupFacts,
+  type Inspection,
+  isAdvancing,
+} from './group-facts.ts'
 import { holderCause } from './holder-causes.ts'
 import { inFlightCause, notPopping } from './pop-causes.ts'
 
 /** Without a consumer for longer than this, a group is probably not in use. */
 const ABANDONED_MS = 24 * 3_600_000
-/** A queue that did not move for this long stands still, whatever the others do. */
-const UNMOVED_MS = 30_000
 /** A backlog that shrinks more slowly than this share of the arrivals does not count as such. */
 const SHRINKS_BY = 0.02
 /** A consumer that holds more of a queue than one pull returns does not wait for the broker. */
@@ -94,14 +97,15 @@ function troubleOf({ behindMs, group, queue: { topic } }: GroupFacts): Sentence 
 }
 
 /** Whether the group catches up by itself. */
-function shrinks({ pace, unmovedMs }: GroupFacts): boolean {
-  if (pace === undefined || unmovedMs >= UNMOVED_MS) return false
+function shrinks(facts: GroupFacts): boolean {
+  const { pace } = facts
+  if (pace === undefined || !isAdvancing(facts)) return false
   return pace.consumes > pace.arrives * (1 + SHRINKS_BY)
 }
 
 function tooSlow(facts: GroupFacts): Cause | undefined {
-  const { group, inspection, pace, unmovedMs } = facts
-  if (pace === undefined || pace.consumes === 0 || unmovedMs >= UNMOVED_MS) return undefined
+  const { group, inspection, pace } = facts
+  if (pace === undefined || pace.consumes === 0 || !isAdvancing(facts)) return undefined
   return {
     code: 'too-slow',
     clause: [t('it consumes {consumes} msg/s while {arrives} msg/s arrive', ratesOf(pace))],

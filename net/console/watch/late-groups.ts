@@ -79,6 +79,7 @@ export class LateGroups {
       queue: worst.progress,
       behindMs,
       unmovedMs: worst.unmovedMs(atMs),
+      hasMoved: worst.hasMoved,
       waitingCount: group.waitingCount,
       pace: group.pace,
       deliveredPerSecond: group.deliveredPerSecond,

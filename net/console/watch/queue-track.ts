@@ -21,6 +21,8 @@ export class QueueTrack {
   #confirmation: Confirmation | undefined
   /** Messages before this offset have expired, so they are no lag. 0 while unknown. */
   firstOffset = 0
+  /** Whether two looks have seen different committed offsets. */
+  hasMoved = false
 
   constructor(progress: QueueProgress, atMs: number) {
     this.progress = progress
@@ -31,6 +33,7 @@ export class QueueTrack {
   look(progress: QueueProgress, atMs: number): void {
     const hasMoved = progress.consumerOffset !== this.progress.consumerOffset
     if (hasMoved) this.#movedAtMs = atMs
+    this.hasMoved ||= hasMoved
     // The topic may have been deleted and created again.
     if (hasMoved || progress.brokerOffset < this.progress.brokerOffset) this.firstOffset = 0
     if (progress.brokerOffset <= progress.consumerOffset) this.#caughtUpAtMs = atMs

@@ -24,6 +24,7 @@ export function factsWith(changes: Partial<GroupFacts> = {}): GroupFacts {
     },
     behindMs: 14 * MINUTE_MS,
     unmovedMs: 40_000,
+    hasMoved: true,
     waitingCount: 8900,
     pace: { arrives: 10, consumes: 0 },
     deliveredPerSecond: 0,

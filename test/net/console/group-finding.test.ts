@@ -78,6 +78,17 @@ describe('the cause of a group that is behind', () => {
     expect(codeWith([consumerWith()], MOVING)).toBe('too-slow')
   })
 
+  it.each([
+    ['was not seen to move', { hasMoved: false }],
+    ['has not moved since its message came', { behindMs: 17_000, unmovedMs: 14_000 }],
+  ])('says nothing of speed while the queue %s', (_, queue) => {
+    const failing = consumerWith({ isOrderly: true, failedPerSecond: 20 })
+    expect(codeWith([consumerWith()], { ...MOVING, ...queue })).toBeUndefined()
+    expect(codeWith([failing], { ...MOVING, ...queue })).toBeUndefined()
+    const faster = factsWith({ ...MOVING, ...queue, pace: { arrives: 1, consumes: 50 } })
+    expect(textOf(groupFinding(faster))).not.toContain('catch')
+  })
+
   it('is rate-limited when a limit delays a consumer that could take more', () => {
     const limited = { limitedBy: 'Topic:Orders' }
     const idle = consumerWith({ pulledPerSecond: 0, held: heldWith({ cachedCount: 0 }) })
