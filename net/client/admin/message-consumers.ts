@@ -1,5 +1,5 @@
 /** Finds out which groups have consumed a message. RocketMQ: `messageTrackDetail`. */
-import type { ConsumerConnection } from '../../protocol/connections.ts'
+import type { SubscriptionData } from '../../protocol/heartbeat.ts'
 import { ClientError } from '../message/client-error.ts'
 import type { ReceivedMessage } from '../message/message.ts'
 import { committedOffsetOf, type GroupAdmin } from './groups.ts'
@@ -68,10 +68,14 @@ async function stateOf(
     return isSame && queue.queueId === queueId && committedOffsetOf(queue) > message.queueOffset
   })
   if (!isConsumed) return 'NOT_CONSUME_YET'
-  return isWanted(connection, message) ? 'CONSUMED' : 'CONSUMED_BUT_FILTERED'
+  const subscription = connection.subscriptionTable.get(topic)
+  return hasWantedTag(subscription, message) ? 'CONSUMED' : 'CONSUMED_BUT_FILTERED'
 }
 
-function isWanted({ subscriptionTable }: ConsumerConnection, message: ReceivedMessage): boolean {
-  const tags = subscriptionTable.get(message.queue.topic)?.tagsSet ?? []
+export function hasWantedTag(
+  subscription: SubscriptionData | undefined,
+  message: ReceivedMessage,
+): boolean {
+  const tags = subscription?.tagsSet ?? []
   return tags.length === 0 || tags.includes(ALL_TAGS) || tags.includes(message.tags ?? '')
 }

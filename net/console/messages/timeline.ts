@@ -13,8 +13,9 @@ import type { GroupTrack } from '../watch/group-track.ts'
 import { hostOf } from '../watch/inspection.ts'
 import { isOfGroup } from '../watch/system-names.ts'
 import { MATCHES_MAX } from './every-topic.ts'
+import { excludingFilter } from './excluding-filter.ts'
 
-/** With more groups, only these are asked for retries. */
+/** With more groups, only these are asked for retries and filters. */
 const GROUPS_MAX = 24
 const LATE_MS = Number.MAX_SAFE_INTEGER
 
@@ -32,10 +33,19 @@ export async function timelineOf(
     ...groups.slice(0, GROUPS_MAX).map((group) => retriesIn(admin, group.name, message.messageId)),
   ])
   const isTraced = (group: GroupTrack): boolean => calls.some((call) => call.group === group.name)
+  const deliveries = await Promise.all(
+    groups.map(async (group, at) => {
+      if (isTraced(group)) return []
+      // A retry shows that the group has got it, with an earlier filter.
+      const isAsked = retries[at]?.length === 0
+      const filter = isAsked ? await excludingFilter(admin, group.name, message) : undefined
+      return [filter === undefined ? deliveryTo(group, message) : filteredBy(group, filter)]
+    }),
+  )
   const events = [
     ...birthOf(message),
     ...calls.map(consumption),
-    ...groups.filter((group) => !isTraced(group)).map((group) => deliveryTo(group, message)),
+    ...deliveries.flat(),
     ...retries.flat(),
     ...(await waitingCopies(admin, watch, message)),
   ]
@@ -82,6 +92,12 @@ function consumption({ costMs, group, isSuccess, timestampMs }: MessageTrace): M
     ? sentence('{name} consumed it in {costMs} ms', { name, costMs })
     : sentence('{name} failed to consume it in {costMs} ms', { name, costMs })
   return { timeMs: timestampMs, kind: isSuccess ? 'done' : 'failed', says }
+}
+
+function filteredBy(group: GroupTrack, filter: string): MessageEvent {
+  const name = { text: group.name, to: groupPage(group.name) }
+  const says = sentence('{name} filters it out: it now subscribes to {filter}', { name, filter })
+  return { timeMs: null, kind: 'filtered', says }
 }
 
 function deliveryTo(group: GroupTrack, { queue, queueOffset }: ReceivedMessage): MessageEvent {

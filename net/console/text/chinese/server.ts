@@ -199,6 +199,8 @@ export const CHINESE_SERVER = {
   '{name} failed to consume it in {costMs} ms': '{name} 消费失败，耗时 {costMs} ms',
   '{name} has popped it, and has not acknowledged it': '{name} 已取走（POP），尚未确认',
   '{name} has popped it, and may have acknowledged it': '{name} 已取走（POP），可能已确认',
+  '{name} filters it out: it now subscribes to {filter}':
+    '{name} 过滤了该消息：当前订阅为 {filter}',
   '{name} has committed an offset past it': '{name} 的消费位点已越过该消息',
   '{name} has received it and not committed it yet': '{name} 已收到，尚未提交消费位点',
   '{name} has not received it: {messages} ahead of it': '{name} 尚未收到：它前面还有 {messages}',
