@@ -66,6 +66,7 @@ import { queryRoutes } from './query/query-routes.ts'
 import type { MasterAddresses } from './registration/registration-requests.ts'
 import { replyRoutes } from './reply/reply-routes.ts'
 import { resetRoutes } from './reset/reset-routes.ts'
+import { skipRoutes } from './reset/skip-message.ts'
 import { HoldReport } from './retention/hold-report.ts'
 import { UnsupportedTopics } from './retention/unsupported-topics.ts'
 import { DeadLetters } from './retry/dead-letters.ts'
@@ -378,6 +379,7 @@ export class BrokerParts implements Closable {
       pops,
       new ReceiveRoutes({ ...context, pops }),
       ackRoutes({ ...context, pops }),
+      skipRoutes({ ...context, pops, putHooks, pulls: this.#polls }),
       lite ?? {},
       { routes: liteRoutes({ ...context, lite, pops }) },
       { routes: replyRoutes({ ...context, admission }) },

@@ -32,6 +32,14 @@ export interface PositionHistory {
   readonly changes: readonly { readonly atMs: number; readonly moves: readonly QueueMove[] }[]
 }
 
+/** The message that a skip makes a dead letter. */
+export interface SkipOutcome {
+  readonly messageId: string
+  readonly offset: number
+  /** The same from a terminal. */
+  readonly command: string
+}
+
 export interface DeadLetterGroup {
   readonly name: string
   readonly count: number

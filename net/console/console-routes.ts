@@ -23,6 +23,7 @@ import { positionActions, positionQuestions } from './actions/positions.ts'
 import { rateLimitActions, rateLimitQuestions } from './actions/rate-limits.ts'
 import { sendActions } from './actions/send.ts'
 import { settingActions, settingQuestions } from './actions/settings.ts'
+import { skipActions } from './actions/skip.ts'
 import { topicActions } from './actions/topics.ts'
 import type { Actions, Questions } from './api.ts'
 import { checkExposed, warnOfPlainHttp } from './exposure.ts'
@@ -62,13 +63,14 @@ const ACTIONS: Actions = {
   ...groupActions,
   ...pendingActions,
   ...positionActions,
+  ...skipActions,
   ...rateLimitActions,
   ...sendActions,
   ...settingActions,
   ...topicActions,
 }
 /** Actions that change nothing. */
-const HARMLESS: ReadonlySet<string> = new Set(['preview-move'])
+const HARMLESS: ReadonlySet<string> = new Set(['preview-move', 'preview-skip'])
 
 export interface BesideServerOptions extends ConsoleOptions {
   /** The settings of the server, which may take encrypted connections only. */

@@ -193,6 +193,7 @@ export const RequestCode = {
   FORWARD_GRPC_RECALL: 30023,
   OPEN_GRPC_SHARD_RELAY: 30024,
   LIST_LIGHT_QUEUES: 30030,
+  SKIP_MESSAGE: 30040,
 } as const
 
 export type RequestCode = (typeof RequestCode)[keyof typeof RequestCode]

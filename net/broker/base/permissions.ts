@@ -170,6 +170,7 @@ const PERMISSIONS = {
     onTopic('topic', ['Update']),
     onGroup('group', ['Update']),
   ),
+  [RequestCode.SKIP_MESSAGE]: both(onTopic('topic', ['Update']), onGroup('group', ['Update'])),
   [RequestCode.INVOKE_BROKER_TO_GET_CONSUMER_STATUS]: both(seeTopic, onGroup('group', ['Get'])),
   [RequestCode.CLONE_GROUP_OFFSET]: both(onGroup('destGroup', ['Update']), changeTopicIfNamed),
   // `AccessGuard.checkRecord` checks the message's own topic, too.

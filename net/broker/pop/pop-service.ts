@@ -40,7 +40,7 @@ import type {
   Receiver,
 } from './pop-operations.ts'
 import { PopPoll, type Search } from './pop-poll.ts'
-import type { PopQueue } from './pop-queue.ts'
+import type { PopQueue, QueueName } from './pop-queue.ts'
 import { PopQueues } from './pop-queues.ts'
 import { QueueReader } from './queue-reader.ts'
 import { Redelivery } from './redelivery.ts'
@@ -231,6 +231,11 @@ export class PopService implements PopOperations, Capability {
         .map(({ queueOffset, popTimeMs }, rank) => ({ ...name, queueOffset, popTimeMs, rank }))
     })
     return ranked.sort((left, right) => left.rank - right.rank)
+  }
+
+  /** The state of a queue, if its group pops it. */
+  queueOf(name: QueueName): PopQueue | undefined {
+    return this.#parts.queues.find(name)
   }
 
   /** The light queues with messages in flight: those of one group, or all. */

@@ -3,6 +3,7 @@
  * (Broker2Client.resetOffset), for brokers without `useServerSideResetOffset`.
  */
 import { describeError } from '../../../engine/base/errors.ts'
+import type { Logger } from '../../../engine/base/logger.ts'
 import { encodeHeaderFields } from '../../protocol/header-table.ts'
 import { encodeBody } from '../../protocol/json-shape.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
@@ -14,7 +15,7 @@ import {
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { createRequest } from '../../remoting/remoting-command.ts'
 import { BrokerError } from '../base/broker-error.ts'
-import { checkVersions } from '../clients/client-member.ts'
+import { type ClientMember, checkVersions } from '../clients/client-member.ts'
 import { OFFSET_UNKNOWN } from '../offsets/consumer-offsets.ts'
 import { type QueueOffsets, type ResetParts, resetTarget } from './reset-parts.ts'
 
@@ -40,23 +41,33 @@ export async function resetInClients(
     throw new BrokerError(ResponseCode.CONSUMER_NOT_ONLINE, remark)
   }
   checkVersions(members, RESET_VERSION_MIN)
-  const header = { topic, group, timestamp, isForce: false }
-  const body = isForC ? bodyForC(targets) : encodeBody(ResetOffsetBody, { offsetTable: targets })
-  for (const { channel, clientId, connection } of members) {
+  for (const member of members) {
     for (const [{ queueId }, offset] of targets) {
-      parts.positions.noteTold(connection, topic, queueId, offset)
+      parts.positions.noteTold(member.connection, topic, queueId, offset)
     }
-    const extFields = encodeHeaderFields(ResetOffsetRequestHeader, header)
-    const push = createRequest(RequestCode.RESET_CONSUMER_CLIENT_OFFSET, { extFields, body })
-    try {
-      // Consumers of other protocols keep no offsets.
-      channel.remoting?.invokeOneway(push)
-    } catch (error) {
-      // Continue with the other consumers. This one is gone or consumes nothing.
-      parts.logger.warn(`${clientId} of ${group} was not told to reset: ${describeError(error)}`)
-    }
+    tellConsumer(parts.logger, member, { topic, group, timestamp }, targets, isForC)
   }
   return targets
+}
+
+/** Sends one consumer the new offsets, without waiting for it. */
+export function tellConsumer(
+  logger: Logger,
+  { channel, clientId }: ClientMember,
+  reset: Pick<ResetOffsetRequestHeader, 'topic' | 'group' | 'timestamp'>,
+  targets: QueueOffsets,
+  isForC: boolean,
+): void {
+  const body = isForC ? bodyForC(targets) : encodeBody(ResetOffsetBody, { offsetTable: targets })
+  const extFields = encodeHeaderFields(ResetOffsetRequestHeader, { ...reset, isForce: false })
+  const push = createRequest(RequestCode.RESET_CONSUMER_CLIENT_OFFSET, { extFields, body })
+  try {
+    // Consumers of other protocols keep no offsets.
+    channel.remoting?.invokeOneway(push)
+  } catch (error) {
+    // This one is gone or consumes nothing.
+    logger.warn(`${clientId} of ${reset.group} was not told to reset: ${describeError(error)}`)
+  }
 }
 
 async function queueTargets(

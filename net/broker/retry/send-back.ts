@@ -126,6 +126,23 @@ async function takeBack(
   return createResponse(request, ResponseCode.SUCCESS)
 }
 
+/**
+ * Stores a dead letter that no consumer has sent back, and waits until it is settled.
+ * @throws {BrokerError} when it is not
+ */
+export async function storeDeadLetter(
+  parts: SendBackParts,
+  record: Buffer,
+  group: string,
+): Promise<void> {
+  const { newTopics, topics } = parts
+  const topic = topics.createDeadLetterTopic(group)
+  if (!newTopics.isSettled(topic)) await newTopics.settled()
+  newTopics.assertSaved(topic)
+  const retry = { group, topic, queueNums: 1, delayLevel: -1, reconsumeTimesMax: 0 }
+  assertDurable(await whenSettled(parts, await storeAgain(parts, record, retry)))
+}
+
 /** The copy that an earlier response has named, if it is in this log. */
 function pendingCopy(
   { durability, store }: SendBackParts,

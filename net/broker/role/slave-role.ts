@@ -39,6 +39,7 @@ const POP_CODES = [
 /** Admin requests that change messages. A slave has no handlers for them, and forwards them. */
 const FORWARDED_CODES = [
   RequestCode.CANCEL_WAITING_MESSAGE,
+  RequestCode.SKIP_MESSAGE,
   RequestCode.DECIDE_TRANSACTION,
   RequestCode.RESUME_CHECK_HALF_MESSAGE,
 ]

@@ -1,6 +1,6 @@
 import { Command } from 'commander'
 import { integerArgument } from '../arguments.ts'
-import type { DeadLetterArguments, ResendArguments } from '../dead-letters.ts'
+import type { DeadLetterArguments, ResendArguments, SkipArguments } from '../dead-letters.ts'
 import { nameServersOption } from '../name-servers.ts'
 
 const EXAMPLES = `
@@ -13,6 +13,7 @@ Examples:
   agena dlq read readers --json              everything, as JSON
   agena dlq resend readers --id 7F00…        to this group only
   agena dlq resend readers --all --to-topic  to the original topics, for all their groups
+  agena dlq skip readers -t Orders -q 2      the message that blocks this queue
 `
 
 const RESEND_HELP = `
@@ -21,10 +22,16 @@ groups of its original topic. It keeps its id and its original topic and id. A g
 in order gets no retries: use --to-topic.
 `
 
+const SKIP_HELP = `
+The group's next message in the queue becomes a dead letter, and its consumers continue after it.
+Later messages that they have consumed but not committed are delivered again. It prints the broker,
+queue, offset and id of the message.
+`
+
 /** `agena dlq`. */
 export function dlqCommand(): Command {
   return new Command('dlq')
-    .description('List, read and resend the dead letters of a consumer group.')
+    .description('List, read and resend the dead letters of a group, or skip a message.')
     .addCommand(
       printingCommand('list', 'List dead letters with their origins.').action(
         async (group: string, options: DeadLetterArguments) => {
@@ -51,7 +58,26 @@ export function dlqCommand(): Command {
           await resendDeadLetters(group, options)
         }),
     )
+    .addCommand(skipCommand())
     .addHelpText('after', EXAMPLES)
+}
+
+function skipCommand(): Command {
+  return new Command('skip')
+    .description('Make a dead letter of the message that blocks a queue.')
+    .argument('<group>', 'consumer group')
+    .addOption(nameServersOption())
+    .requiredOption('-t, --topic <topic>', 'topic of the queue')
+    .option('-q, --queue <id>', 'number of the queue', integerArgument(0))
+    .option('--lite-topic <name>', 'a lite topic of the topic, instead of a queue')
+    .option('-b, --broker <name>', 'name of its broker, if several have such a message')
+    .option('-o, --offset <n>', 'fail unless the message has this offset', integerArgument(0))
+    .option('--dry-run', 'only print the message')
+    .addHelpText('after', SKIP_HELP)
+    .action(async (group: string, options: SkipArguments) => {
+      const { skipToDeadLetters } = await import('../dead-letters.ts')
+      await skipToDeadLetters(group, options)
+    })
 }
 
 function groupCommand(name: string, description: string): Command {

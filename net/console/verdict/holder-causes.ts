@@ -1,11 +1,18 @@
 /** Causes for a queue that a consumer has. */
 import { committedOffsetOf } from '../../client/admin/groups.ts'
-import type { Piece } from '../answers.ts'
+import type { Piece, Step } from '../answers.ts'
 import { counted, longDuration } from '../text/duration.ts'
+import { skipPage } from '../text/skip-page.ts'
 import { sentence, sentences, t } from '../text/translate.ts'
 import type { Cause } from './cause.ts'
 import { consumerName, consumerPage } from './consumer-name.ts'
-import type { ConsumerAnswer, ConsumerFacts, GroupFacts, HeldQueue } from './group-facts.ts'
+import {
+  type ConsumerAnswer,
+  type ConsumerFacts,
+  type GroupFacts,
+  type HeldQueue,
+  isAdvancing,
+} from './group-facts.ts'
 
 /** A consumer counts in steps of ten seconds, so its rates say nothing in the beginning. */
 const MEASURED_MS = 45_000
@@ -89,6 +96,7 @@ const failsInOrder: Rule = ({ answer, facts, held, name, page }) => {
     ],
     steps: [
       { text: t('Message'), to: messagePage(facts) },
+      skipStep(facts),
       { text: t('Consumer'), to: page },
     ],
   }
@@ -137,6 +145,7 @@ const oneMessageBusy: Rule = ({ answer, facts, held, name, page }) => {
     ],
     steps: [
       { text: t('Message'), to: messagePage(facts) },
+      skipStep(facts),
       { text: t('Thread dump'), to: `${page}&threads` },
     ],
   }
@@ -158,8 +167,10 @@ const takesNothing: Rule = ({ answer, facts, held, isMeasured, name, page }) => 
   }
 }
 
-const mostFail: Rule = ({ answer, name, page }) => {
-  const { failedPerSecond, succeededPerSecond } = answer
+const mostFail: Rule = ({ answer, facts, name, page }) => {
+  const { failedPerSecond, isOrderly, succeededPerSecond } = answer
+  // All failures may be those of one message.
+  if (isOrderly && !isAdvancing(facts)) return undefined
   if (failedPerSecond <= succeededPerSecond) return undefined
   const share = failedPerSecond / (failedPerSecond + succeededPerSecond)
   const percent = Math.floor(share * 100)
@@ -187,4 +198,8 @@ const RULES: readonly Rule[] = [
 export function messagePage({ queue }: GroupFacts): string {
   const place = `${queue.brokerName}:${queue.queueId}:${committedOffsetOf(queue)}`
   return `/messages?topic=${encodeURIComponent(queue.topic)}&at=${encodeURIComponent(place)}`
+}
+
+export function skipStep({ group, queue }: GroupFacts): Step {
+  return { text: t('Skip the message'), to: skipPage(group, queue) }
 }

@@ -5,7 +5,7 @@ import { sentences, t } from '../text/translate.ts'
 import type { Cause } from './cause.ts'
 import { groupPage } from './connection-causes.ts'
 import type { GroupFacts } from './group-facts.ts'
-import { messagePage } from './holder-causes.ts'
+import { messagePage, skipStep } from './holder-causes.ts'
 
 const UNMOVED_MS = 30_000
 /** Fewer failures of a message may be an accident. */
@@ -17,7 +17,8 @@ export function inFlightCause(facts: GroupFacts): Cause | undefined {
   const { pop } = queue
   if (pop?.oldest === undefined) return undefined
   const { failedCount, heldMs, invisibleMs } = pop.oldest
-  const steps = [{ text: t('Message'), to: messagePage(facts) }]
+  const skips = pop.isOrderly && pop.isBroadcast !== true ? [skipStep(facts)] : []
+  const steps = [{ text: t('Message'), to: messagePage(facts) }, ...skips]
   const place = t('It is at offset {offset} of queue {queueId}', {
     offset: pop.committedOffset,
     queueId: queue.queueId,

@@ -4,6 +4,7 @@ import { describeWithJava } from '../lane.ts'
 import { GrpcSuite } from './grpc-suite.ts'
 import { closeAfterReconnect } from './scenarios/closing.ts'
 import { brokerPort, mappedPort, quickStart } from './scenarios/connecting.ts'
+import { status } from './scenarios/consuming.ts'
 import { balancedScenarios, quickScenarios } from './scenarios/index.ts'
 import { namespaces } from './scenarios/namespaces.ts'
 import { openWork } from './scenarios/restarts.ts'
@@ -15,7 +16,7 @@ describeWithJava('gRPC clients', () => {
   describe.concurrent('at the same time', () => {
     suite.test(quickScenarios, [securedAgena])
     suite.test(balancedScenarios, balancedAgenas)
-    suite.test([mappedPort], [agena])
+    suite.test([mappedPort, status], [agena])
     suite.test([closeAfterReconnect], [agena], ['Java'])
     suite.test([brokerPort], [agena, securedAgena])
     suite.test([namespaces], [securedAgena])

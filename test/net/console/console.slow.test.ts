@@ -99,6 +99,14 @@ describe.skipIf(CHROMIUM_MISSING !== '')(`the console${CHROMIUM_MISSING}`, () =>
     await expect.poll(waitingCount).toBeGreaterThan(0)
   })
 
+  it('skips a message from the table of queues', async () => {
+    await open('/groups/billing')
+    await page.locator('.queues').getByRole('link', { name: 'Skip the message' }).first().click()
+    await page.getByText(/agena dlq skip billing .* -o \d+/).waitFor()
+    await page.getByRole('button', { name: 'Skip the message' }).click()
+    await page.getByRole('status').getByText('The message is skipped.').waitFor()
+  })
+
   it('sends dead letters again, and shows the outcome of each', async () => {
     await open('/dead-letters')
     await page.getByRole('link', { name: 'invoices' }).click()

@@ -46,7 +46,7 @@ export const offsetCommands = [
     about: 'Resets the offsets of a group to a time, to replay or skip messages.',
     options: {
       ...RESET_OPTIONS,
-      time: required('s', 'timestamp', 'now, ms since 1970, or like 2026-01-31#12:00', RESET_TIME),
+      time: optional('s', 'timestamp', 'now, ms since 1970, or like 2026-01-31#12:00', RESET_TIME),
       broker: optional('b', 'broker', 'broker of a single queue', BROKER_ADDRESS),
       queueId: optional('q', 'queue', 'number of this queue', integer(0)),
       offset: optional('o', 'offset', 'its offset, instead of the time', integer(0)),
@@ -57,19 +57,19 @@ export const offsetCommands = [
     ): Promise<SetQueue | readonly ResetQueue[]> => {
       if (broker !== undefined && queueId !== undefined) {
         const queue = { ...reset, broker, queueId, offset }
-        return setQueue(admin, queue, time.timestampMs)
+        return setQueue(admin, queue, time)
       }
       if ((broker ?? queueId ?? offset) !== undefined) {
         throw new UsageError('a single queue needs both -b, --broker and -q, --queue')
       }
-      return admin.offsets.reset({ ...reset, timestampMs: time.timestampMs })
+      return admin.offsets.reset({ ...reset, timestampMs: timeOf(time) })
     },
     text: (value, { group, isForced = true, time, topic }) => {
-      const times = `timestamp(string)[${time.text}], timestamp(long)[${time.timestampMs}]`
+      const times = time && `timestamp(string)[${time.text}], timestamp(long)[${time.timestampMs}]`
       if ('offset' in value) {
         const { broker, offset, queueId } = value
         const place = `group[${group}], topic[${topic}], queueId[${queueId}], broker[${broker}]`
-        const first = `start reset consumer offset by specified, ${place}, ${times}`
+        const first = `start reset consumer offset by specified, ${place}, ${times ?? `offset[${offset}]`}`
         return [first, `reset consumer offset to ${offset}`]
       }
       const place = `topic[${topic}], force[${isForced}], ${times}`
@@ -111,13 +111,18 @@ async function setQueue(
     readonly queueId: number
     readonly offset: number | undefined
   },
-  timestampMs: number,
+  time: GivenTime | undefined,
 ): Promise<SetQueue> {
   const { broker, group, queueId, topic } = queue
-  const timeMs = timestampMs === END_MS ? systemClock() : timestampMs
-  const offset = queue.offset ?? (await offsetAtTime(admin, broker, queue, timeMs))
+  const timeMs = () => (timeOf(time) === END_MS ? systemClock() : timeOf(time))
+  const offset = queue.offset ?? (await offsetAtTime(admin, broker, queue, timeMs()))
   await admin.offsets.set(broker, group, { topic, queueId }, offset)
   return { broker, queueId, offset }
+}
+
+function timeOf(time: GivenTime | undefined): number {
+  if (time !== undefined) return time.timestampMs
+  throw new UsageError('-s, --timestamp is required, unless -b, -q and -o name an offset')
 }
 
 function isOffline(queues: readonly ResetQueue[]): boolean {

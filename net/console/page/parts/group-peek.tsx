@@ -1,5 +1,6 @@
 import type { ConsumerRow, GroupDetail, QueueRow } from '../../group-answers.ts'
-import { shortDuration, wholeNumber } from '../../text/duration.ts'
+import { KEEPS_UP_MS, shortDuration, wholeNumber } from '../../text/duration.ts'
+import { skipPage } from '../../text/skip-page.ts'
 import { t } from '../../text/translate.ts'
 import { count, milliseconds, rate } from '../format.ts'
 import { useAnswer } from '../request.ts'
@@ -46,9 +47,11 @@ export function GroupPeek({ group }: { readonly group: string }) {
 interface QueueTableProps {
   readonly queues: readonly QueueRow[]
   readonly consumers: readonly ConsumerRow[]
+  /** With a group, each of its late queues offers to skip a message. */
+  readonly skipsFor?: string | undefined
 }
 
-export function QueueTable({ consumers, queues }: QueueTableProps) {
+export function QueueTable({ consumers, queues, skipsFor }: QueueTableProps) {
   const most = Math.max(1, ...queues.map(({ waitingCount }) => waitingCount))
   const nameOf = new Map(consumers.map(({ clientId, name }) => [clientId, name]))
   return (
@@ -59,7 +62,10 @@ export function QueueTable({ consumers, queues }: QueueTableProps) {
           <tr key={`${queue.topic} ${queue.brokerName} ${queue.queueId}`}>
             <th scope="row">
               {topicName(queue.topic)}{' '}
-              <span class="faint">{`${queue.brokerName}:${queue.queueId}`}</span>
+              <span class="faint">{`${queue.brokerName}:${queue.queueId}`}</span>{' '}
+              {skipsFor !== undefined && (queue.behindMs ?? 0) >= KEEPS_UP_MS && (
+                <a href={`#${skipPage(skipsFor, queue)}`}>{t('Skip the message')} …</a>
+              )}
             </th>
             <td class="bar">
               <Bar share={queue.waitingCount / most} />

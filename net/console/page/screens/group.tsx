@@ -9,6 +9,7 @@ import { GROUP_COLUMNS, GroupFigures } from '../parts/group-table.tsx'
 import { Head } from '../parts/head.tsx'
 import { MovePosition } from '../parts/move-position.tsx'
 import { Steps, Words } from '../parts/sentence.tsx'
+import { SkipMessage } from '../parts/skip-message.tsx'
 import { useAction } from '../parts/use-action.ts'
 import { useAnswer } from '../request.ts'
 import { ConsumerScreen } from './consumer.tsx'
@@ -53,6 +54,7 @@ export function GroupScreen({ name }: { readonly name: string }) {
         </p>
       )}
       {query.has('enable') && <Enable group={name} />}
+      <Skip group={name} />
       <Positions group={value} />
       <h2>
         {consumers.length === 0
@@ -61,7 +63,11 @@ export function GroupScreen({ name }: { readonly name: string }) {
       </h2>
       <ConsumerTable group={name} consumers={consumers} />
       <h2>{counted(queues.length, 'queue')}</h2>
-      <QueueTable queues={queues} consumers={consumers} />
+      <QueueTable
+        queues={queues}
+        consumers={consumers}
+        skipsFor={value.isBroadcast ? undefined : name}
+      />
       {consumers.length === 0 && (
         <DeleteNamed
           name={name}
@@ -106,6 +112,30 @@ function Enable({ group }: { readonly group: string }) {
       </button>
       {enable.error !== undefined && <Failure error={enable.error} />}
     </p>
+  )
+}
+
+/** The panel at the address that `skipPage` gives. */
+function Skip({ group }: { readonly group: string }) {
+  const { query } = useAddress()
+  const topic = query.get('skip')
+  if (topic === null) return null
+  const queue = {
+    topic,
+    brokerName: query.get('broker') ?? '',
+    queueId: Number(query.get('queue')),
+  }
+  const close = () => replaceQuery({ skip: undefined, broker: undefined, queue: undefined })
+  return (
+    <>
+      <h2>
+        {t('Skip a message in {topic} {brokerName}:{queueId}', queue)}{' '}
+        <button type="button" class="plain faint" onClick={close}>
+          {t('Close')}
+        </button>
+      </h2>
+      <SkipMessage group={group} {...queue} />
+    </>
   )
 }
 

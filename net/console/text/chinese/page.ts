@@ -248,6 +248,14 @@ export const CHINESE_PAGE = {
   'The lag is {messages}.': '堆积了 {messages}。',
   'Failed deliveries in the last minute: {failed}. Pending retries: {retries}.':
     '最近一分钟消费失败 {failed} 次，{retries} 条消息等待重试。',
+  'Skip the message': '跳过该消息',
+  'Skip a message in {topic} {brokerName}:{queueId}':
+    '跳过 {topic} {brokerName}:{queueId} 中的一条消息',
+  'The message is skipped.': '已跳过该消息。',
+  'at offset {offset} becomes a dead letter, and the queue continues after it.':
+    '（位点 {offset}）将进入死信队列，队列从其后继续消费。',
+  'Later messages that are consumed but not committed are delivered again.':
+    '其后已消费但未提交位点的消息会被重新投递。',
   'Reset offsets in {topic}': '重置 {topic} 的消费位点',
   'Broadcast consumption of {topics}': '广播消费 {topics}',
   '{how}; the slowest member of each queue is shown': '{how}；每个队列显示最慢的成员',

@@ -39,6 +39,21 @@ export const redelivery: Scenario = {
   },
 }
 
+export const status: Scenario = {
+  title: 'has a status for admin tools, with its threads',
+  appliesTo: withoutProxy,
+  async run(stage) {
+    const [topic, group] = [await stage.topic(), await stage.group()]
+    await stage.simpleConsumer(topic, { group })
+    await stage.awaitMembers(group, 1)
+    const { groups } = stage.server.admin
+    const { clientId } = (await groups.connections(group))!.connectionSet[0]!
+    const { jstack, subscriptionSet } = await groups.runningInfo(group, clientId, { stacks: true })
+    expect(subscriptionSet).toMatchObject([{ topic }])
+    expect(jstack).toContain(stage.language === 'Java' ? 'java.lang.Thread' : 'has none')
+  },
+}
+
 export const broadcast: Scenario = {
   title: 'gets every message in a broadcasting group, and only its own retries',
   appliesTo: withoutProxy,
