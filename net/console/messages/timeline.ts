@@ -2,6 +2,7 @@
 import { PropertyName } from '../../../engine/format/message-const.ts'
 import type { AdminClient, MessageTrace, ReceivedMessage } from '../../client/admin/index.ts'
 import { listWaitingMessages } from '../../client/admin/waiting-messages.ts'
+import { ConflictKind } from '../../protocol/group-conflicts.ts'
 import { DEAD_LETTER_PREFIX, RETRY_PREFIX } from '../../protocol/system-topics.ts'
 import type { Sentence } from '../answers.ts'
 import type { MessageEvent } from '../message-answers.ts'
@@ -37,7 +38,7 @@ export async function timelineOf(
     groups.map(async (group, at) => {
       if (isTraced(group)) return []
       // A retry shows that the group has got it, with an earlier filter.
-      const isAsked = retries[at]?.length === 0
+      const isAsked = retries[at]?.length === 0 && !hasDifferingMembers(watch, group)
       const filter = isAsked ? await excludingFilter(admin, group.name, message) : undefined
       return [filter === undefined ? deliveryTo(group, message) : filteredBy(group, filter)]
     }),
@@ -92,6 +93,13 @@ function consumption({ costMs, group, isSuccess, timestampMs }: MessageTrace): M
     ? sentence('{name} consumed it in {costMs} ms', { name, costMs })
     : sentence('{name} failed to consume it in {costMs} ms', { name, costMs })
   return { timeMs: timestampMs, kind: isSuccess ? 'done' : 'failed', says }
+}
+
+/** Brokers tell one filter of a group, and another member may have got the message. */
+function hasDifferingMembers({ known }: ClusterWatch, { name }: GroupTrack): boolean {
+  return known.all
+    .flatMap(({ groupConflicts }) => groupConflicts)
+    .some(({ group, kind }) => group === name && kind === ConflictKind.SUBSCRIPTIONS)
 }
 
 function filteredBy(group: GroupTrack, filter: string): MessageEvent {
