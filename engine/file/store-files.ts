@@ -61,6 +61,8 @@ interface Row extends Partial<Handling> {
   readonly group?: 'timer' | 'offsets' | 'deletions'
   /** Its share of the reserve in `store-writes.ts`. @default progress */
   readonly reserve?: ReserveUse
+  /** Whether the tier has it where releases that do not know it skip it. @default false */
+  readonly isTierExtra?: boolean
   /** Whether it is read only while the page cache lasts, and so needs no sync. @default false */
   readonly isVolatile?: boolean
 }
@@ -378,13 +380,11 @@ export const STORE_FILES = {
     reserve: 'opening',
     isInTier: false,
   },
-  // A copy may serve another cluster, and must not lead its clients to this one.
   'agena/topic-layouts.json': {
     ...TABLE,
     kind: 'decision',
     content: 'the other brokers of topics with message groups',
-    isInBackup: false,
-    isInTier: false,
+    isTierExtra: true,
   },
   'agena/master.properties': {
     kind: 'decision',

@@ -3,6 +3,9 @@
  *
  *   gzip( [["config/topics.json",812],…] \n content content … )       name and length of each
  *
+ * A second such list and its contents may follow, for tables that a reader may skip. Releases up to
+ * 0.5.0 stop before it, and reject an unknown name in the first.
+ *
  * As for replicas, there are two kinds. Decisions may be newer than the uploaded log, and progress
  * may be older, but neither the other way round.
  */
@@ -19,6 +22,7 @@ const tablesOf = (isWanted: (file: StoreFile) => boolean): readonly string[] =>
 export const DECISION_FILES = tablesOf(({ kind }) => kind === 'decision')
 export const PROGRESS_FILES = tablesOf(({ kind }) => kind !== 'decision')
 export const OFFSET_FILES = tablesOf(({ group }) => group === 'offsets')
+const EXTRA_FILES = tablesOf(({ isTierExtra }) => isTierExtra === true)
 export const STREAM_ENDS_FILE = 'agena/stream-ends'
 
 export const TABLE_FILES: ReadonlySet<string> = new Set([...PROGRESS_FILES, ...DECISION_FILES])
@@ -30,8 +34,14 @@ export function packTables(files: FileSystem, root: string, names: readonly stri
     const content = readWholeFile(files, path) ?? readWholeFile(files, path + BACKUP_SUFFIX)
     return content === undefined ? [] : [{ name, content }]
   })
-  const list = JSON.stringify(found.map(({ name, content }) => [name, content.length]))
-  return Buffer.concat([Buffer.from(`${list}\n`), ...found.map(({ content }) => content)])
+  const extra = found.filter(({ name }) => EXTRA_FILES.includes(name))
+  const main = found.filter((table) => !extra.includes(table))
+  return Buffer.concat(
+    (extra.length > 0 ? [main, extra] : [main]).flatMap((tables) => {
+      const list = JSON.stringify(tables.map(({ name, content }) => [name, content.length]))
+      return [Buffer.from(`${list}\n`), ...tables.map(({ content }) => content)]
+    }),
+  )
 }
 
 /**
@@ -42,12 +52,18 @@ export function unpackTables(key: string, compressed: Buffer): Map<string, Buffe
   try {
     const bytes = gunzipSync(compressed)
     const tables = new Map<string, Buffer>()
-    let at = bytes.indexOf('\n') + 1
-    for (const [name, length] of JSON.parse(bytes.toString('utf8', 0, at)) as [string, number][]) {
-      if (!TABLE_FILES.has(name)) throw new Error(`this release knows no table ${name}`)
-      tables.set(name, bytes.subarray(at, at + length))
-      at += length
-    }
+    let at = 0
+    do {
+      const start = at
+      at = bytes.indexOf('\n', start) + 1
+      const list = JSON.parse(bytes.toString('utf8', start, at)) as [string, number][]
+      for (const [name, length] of list) {
+        if (!(length >= 0)) throw new Error(`the table ${name} has no length`)
+        if (TABLE_FILES.has(name)) tables.set(name, bytes.subarray(at, at + length))
+        else if (start === 0) throw new Error(`this release knows no table ${name}`)
+        at += length
+      }
+    } while (at < bytes.length)
     return tables
   } catch (error) {
     throw corruptObject(key, error)
