@@ -1,5 +1,5 @@
 import { describeError } from '../../engine/base/errors.ts'
-import { systemClock } from '../../engine/base/real-timers.ts'
+import { performance, systemClock } from '../../engine/base/real-timers.ts'
 import { AGENA_VERSION } from '../../engine/base/version.ts'
 import {
   ForgetMissingBrokersRequestHeader,
@@ -22,6 +22,7 @@ import {
 import { encodeBody } from '../protocol/json-shape.ts'
 import { RequestCode } from '../protocol/request-code.ts'
 import { ResponseCode } from '../protocol/response-code.ts'
+import { Departures } from '../protocol/topic-layout.ts'
 import { createRequest, createResponse } from '../remoting/remoting-command.ts'
 import type { NameServerContext, NameServerHandler } from './name-server-context.ts'
 
@@ -70,12 +71,20 @@ export function incompleteGroups(context: NameServerContext): string {
   return encodeBody(IncompleteGroups, groups).toString()
 }
 
+/** The JSON of {@link Departures}. */
+export function departures({ masterLeftMs, seen }: NameServerContext): string {
+  const nowMs = performance.now()
+  const absentMs = new Map([...masterLeftMs].map(([name, ms]) => [name, Math.floor(nowMs - ms)]))
+  return encodeBody(Departures, { absentMs, forgotten: seen.forgotten }).toString()
+}
+
 /** FORGET_MISSING_BROKERS: those of one name were removed on purpose. */
 export const forgetMissingBrokers: NameServerHandler = async (context, request) => {
   const { seen, seenKeepers, table } = context
   const { brokerName } = decodeHeader(ForgetMissingBrokersRequestHeader, request.extFields)
   const isKnown = seen.groups.some((group) => group.brokerName === brokerName)
   seen.forget(brokerName, table.group(brokerName)?.size ?? 0, systemClock())
+  if (table.group(brokerName) === undefined) context.masterLeftMs.delete(brokerName)
   const { text } = seen
   const tell = () =>
     createRequest(RequestCode.FORGET_MISSING_BROKERS, {

@@ -17,6 +17,8 @@ export interface NameServerContext {
   readonly seen: SeenBrokers
   /** The connections of the brokers that keep a copy of `seen`. */
   readonly seenKeepers: Set<Connection>
+  /** When each broker of `seen` lost its master, by `performance.now()`, until it has one again. */
+  readonly masterLeftMs: Map<string, number>
   /** Names of the listeners, by their ports. */
   readonly listenerNames: ReadonlyMap<number, string>
   readonly kvConfigs: KvConfigs

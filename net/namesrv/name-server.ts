@@ -10,6 +10,7 @@ import { type HealthCheck, STOPPING } from '../protocol/health.ts'
 import { NotifyMinBrokerIdChangeRequestHeader } from '../protocol/min-broker-id.ts'
 import { RequestCode } from '../protocol/request-code.ts'
 import { SeenBrokers } from '../protocol/seen-brokers.ts'
+import { MASTER_ID } from '../protocol/topic-route.ts'
 import { exposureWarnings, isMutualTls } from '../remoting/exposure.ts'
 import { RemotingClient } from '../remoting/remoting-client.ts'
 import { createRequest, type RemotingCommand } from '../remoting/remoting-command.ts'
@@ -87,6 +88,7 @@ export class NameServer extends Lifecycle {
       table: new RouteTable(() => performance.now()),
       seen: new SeenBrokers(),
       seenKeepers: new Set(),
+      masterLeftMs: new Map(),
       listenerNames: this.#listenerNames,
       kvConfigs,
       controller: etcd && this.#controllerFor(config, etcd),
@@ -260,6 +262,11 @@ export class NameServer extends Lifecycle {
     const { brokerName, brokerId, brokerAddress } = member
     const { logger } = this.#context.settings.current
     logger.info(`broker ${brokerName} (${brokerId}) at ${brokerAddress} is gone: ${why}`)
+    const { masterLeftMs, seen, table } = this.#context
+    const isLeaderless = table.group(brokerName)?.hasMaster !== true
+    if (brokerId === MASTER_ID && isLeaderless && seen.clusterOf(brokerName) !== undefined) {
+      masterLeftMs.set(brokerName, performance.now())
+    }
     this.#announce(minBrokerIdChange)
   }
 

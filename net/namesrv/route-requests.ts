@@ -12,10 +12,11 @@ import { decodeHeader } from '../protocol/header-table.ts'
 import { encodeBody } from '../protocol/json-shape.ts'
 import { NAMESPACE_ORDER_TOPIC_CONFIG } from '../protocol/kv-config.ts'
 import { ResponseCode } from '../protocol/response-code.ts'
+import { DEPARTURES } from '../protocol/topic-layout.ts'
 import { GetRouteInfoRequestHeader, TopicRouteData } from '../protocol/topic-route.ts'
 import { ZONE_MODE, ZONE_NAME } from '../protocol/zone.ts'
 import { createResponse } from '../remoting/remoting-command.ts'
-import { incompleteGroups } from './health-request.ts'
+import { departures, incompleteGroups } from './health-request.ts'
 import type { NameServerHandler } from './name-server-context.ts'
 import { addressesFor } from './name-server-context.ts'
 import { addressesOf, brokerDataOf, routeOf, withAbsentShards, withinZone } from './route-answer.ts'
@@ -62,6 +63,7 @@ export const getBrokerClusterInfo: NameServerHandler = (context, request, connec
   })
   const isAsked = request.extFields.has(INCOMPLETE_GROUPS)
   const extFields = new Map(isAsked ? [[INCOMPLETE_GROUPS, incompleteGroups(context)]] : [])
+  if (request.extFields.has(DEPARTURES)) extFields.set(DEPARTURES, departures(context))
   return createResponse(request, ResponseCode.SUCCESS, { body, extFields })
 }
 

@@ -14,7 +14,11 @@ import { int32, int64, list, object, text } from './json-shape.ts'
 /** The environment variable in which the shards of one command get a common random key. */
 export const SHARD_KEY_VARIABLE = 'AGENA_SHARD_KEY'
 
-export const GetGrpcPortRequestHeader = { topic: optional('string') } as const
+export const GetGrpcPortRequestHeader = {
+  topic: optional('string'),
+  /** The brokers that the sender asks about that topic, separated by `;`. */
+  listed: optional('string'),
+} as const
 
 export const GetGrpcPortResponseHeader = {
   /** 0 when the broker serves no gRPC. */
@@ -27,6 +31,10 @@ export const GetGrpcPortResponseHeader = {
   type: optional('string'),
   /** Whether that topic has `message.group.routing=server`. */
   routesGroups: withDefault('boolean', false),
+  /** Whether the port is 0 because of `grpcServerEnable`. */
+  isOff: withDefault('boolean', false),
+  /** The JSON of that topic's `LayoutReport`, if the request has `listed`. */
+  report: optional('string'),
 } as const
 
 /** A member of a group whose master is elected. */

@@ -38,6 +38,11 @@ export class SeenBrokers {
     return [...this.#counts].map(([brokerName, count]) => ({ brokerName, count }))
   }
 
+  /** The names that were removed, and have not registered since. */
+  get forgotten(): string[] {
+    return [...this.#removals.keys()].filter((name) => !this.#counts.has(name))
+  }
+
   get text(): string {
     const counts = [...this.#counts].map(([brokerName, count]) => `${brokerName}:${count}`)
     const clusters = [...this.#clusters].map(([brokerName, name]) => `${brokerName}:in:${name}`)

@@ -93,6 +93,7 @@ const PERMISSIONS = {
   // the half topic when Java 5 responds to a check.
   [RequestCode.END_TRANSACTION]: () => [],
   [RequestCode.RECALL_MESSAGE]: sendTo('topic'),
+  [RequestCode.GET_GROUP_HOMES]: sendTo('topic'),
 
   [RequestCode.PULL_MESSAGE]: consume,
   [RequestCode.LITE_PULL_MESSAGE]: consume,

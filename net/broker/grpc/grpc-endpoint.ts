@@ -2,10 +2,17 @@
 import { once } from 'node:events'
 import { type AddressInfo, createServer, type Socket } from 'node:net'
 import { describeError } from '../../../engine/base/errors.ts'
+import { reportOf } from '../../protocol/group-homes.ts'
 import { GetGrpcPortRequestHeader, GetGrpcPortResponseHeader } from '../../protocol/grpc-port.ts'
 import { decodeHeader, encodeHeaderFields } from '../../protocol/header-table.ts'
+import { encodeBody } from '../../protocol/json-shape.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
+import {
+  GetGroupHomesRequestHeader,
+  GroupHomes,
+  LayoutReport,
+} from '../../protocol/topic-layout.ts'
 import { ACCEPT_BACKLOG, acceptPriority } from '../../remoting/accept-priority.ts'
 import { formatAddress } from '../../remoting/address.ts'
 import { createResponse, type RemotingCommand } from '../../remoting/remoting-command.ts'
@@ -16,6 +23,7 @@ import type { Gateway } from './gateway.ts'
 import type { GatewayParts } from './gateway-parts.ts'
 import { GrpcCluster } from './grpc-cluster.ts'
 import { GrpcReplicas } from './grpc-replicas.ts'
+import type { Layout } from './grpc-routes.ts'
 import { LayoutReviews } from './layout-reviews.ts'
 import { kindOf } from './message-types.ts'
 import { SourceAddressWarning } from './source-addresses.ts'
@@ -41,6 +49,8 @@ export class GrpcEndpoint implements Capability {
   )
   #loading: Promise<Gateway> | undefined
   #gateway: Gateway | undefined
+  /** Also without a port, lite topics need layouts. */
+  #hasLayouts = false
 
   constructor(parts: GatewayParts) {
     this.#parts = parts
@@ -53,6 +63,7 @@ export class GrpcEndpoint implements Capability {
     this.#reviews = new LayoutReviews(parts, this.layouts, (topic) => this.#lookUp(topic))
     this.routes = [
       [RequestCode.GET_GRPC_PORT, (request) => this.#tell(request)],
+      [RequestCode.GET_GROUP_HOMES, (request) => this.#tellHomes(request)],
       [RequestCode.FORWARD_GRPC_RECALL, (request) => this.#recall(request)],
       ...this.tickets.routes,
       ...(this.replicas?.routes ?? []),
@@ -68,11 +79,13 @@ export class GrpcEndpoint implements Capability {
   /** Takes a free port if its own is taken: other brokers can still lead clients there. */
   async listen(): Promise<void> {
     const { config, logger } = this.#parts
+    this.#hasLayouts = config.enableLmq
     if (!config.grpcServerEnable) return
     const isListening = (await this.#listenOn(config.grpcServerPort)) || (await this.#listenOn(0))
     if (!isListening) return
     this.#server.on('error', (error) => logger.error(`cannot accept gRPC: ${error.message}`))
     this.port = (this.#server.address() as AddressInfo).port
+    this.#hasLayouts = true
     logger.info(`gRPC clients connect to ${formatAddress(config.listenHost, this.port)}`)
   }
 
@@ -101,10 +114,11 @@ export class GrpcEndpoint implements Capability {
   }
 
   everySecond(nowMs: number): void {
-    if (this.port !== 0) {
+    if (this.#hasLayouts) {
       this.#reviews.everySecond(nowMs)
-      this.#warning.everySecond(nowMs)
+      this.layouts.everySecond()
     }
+    if (this.port !== 0) this.#warning.everySecond(nowMs)
     this.tickets.everySecond(nowMs)
     this.replicas?.everySecond(nowMs)
     this.#gateway?.relay?.everySecond()
@@ -123,6 +137,7 @@ export class GrpcEndpoint implements Capability {
 
   async close(): Promise<void> {
     this.port = 0
+    this.#hasLayouts = false
     this.#server.close()
     // The connections that waited for it have logged a failure.
     await this.#loading?.catch(() => undefined)
@@ -149,10 +164,24 @@ export class GrpcEndpoint implements Capability {
     return this.#gateway
   }
 
-  async #lookUp(topic: string): Promise<void> {
+  /** Undefined while the broker starts or stops. */
+  async #lookUp(topic: string): Promise<Layout | undefined> {
+    if (!this.#hasLayouts) return undefined
     this.#loading ??= this.#load()
     const { routes } = await this.#loading
-    if (this.port !== 0) await routes.layoutOf(topic)
+    return this.#hasLayouts ? routes.layoutOf(topic) : undefined
+  }
+
+  async #tellHomes(request: RemotingCommand): Promise<RemotingCommand> {
+    const { topic } = decodeHeader(GetGroupHomesRequestHeader, request.extFields)
+    const layout = await this.#lookUp(topic)
+    if (layout === undefined) {
+      const remark = 'the broker keeps no layouts at present'
+      return createResponse(request, ResponseCode.SERVICE_NOT_AVAILABLE, { remark })
+    }
+    const brokers = layout.isNew ? [] : [...layout.allBrokers]
+    const body = encodeBody(GroupHomes, { brokers })
+    return createResponse(request, ResponseCode.SUCCESS, { body })
   }
 
   async #recall(request: RemotingCommand): Promise<RemotingCommand> {
@@ -162,12 +191,18 @@ export class GrpcEndpoint implements Capability {
 
   #tell(request: RemotingCommand): RemotingCommand {
     const { config, topics } = this.#parts
-    const { topic = '' } = decodeHeader(GetGrpcPortRequestHeader, request.extFields)
+    const { topic = '', listed } = decodeHeader(GetGrpcPortRequestHeader, request.extFields)
     this.#reviews.onAsked(topic)
     const advertised = config.grpcAdvertisedAddresses.join(';')
     const kind = kindOf(topics.find(topic))
     const header = { port: this.port, brokerPort: config.listenPort, advertised, ...kind }
-    const extFields = encodeHeaderFields(GetGrpcPortResponseHeader, header)
+    const told =
+      listed === undefined ? undefined : reportOf(this.layouts.of(topic), listed.split(';'))
+    const extFields = encodeHeaderFields(GetGrpcPortResponseHeader, {
+      ...header,
+      isOff: !config.grpcServerEnable,
+      report: told && encodeBody(LayoutReport, told).toString(),
+    })
     const body = this.replicas?.encode()
     return createResponse(request, ResponseCode.SUCCESS, { extFields, body })
   }

@@ -15,9 +15,10 @@ import { RequestCode } from '../../protocol/request-code.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { AUTO_CREATE_TOPIC } from '../../protocol/system-topics.ts'
 import type { TopicConfig } from '../../protocol/topic-config.ts'
+import { LayoutReport } from '../../protocol/topic-layout.ts'
 import { MASTER_ID, type QueueData, type TopicRouteData } from '../../protocol/topic-route.ts'
 import { parseAddress } from '../../remoting/address.ts'
-import { createRequest } from '../../remoting/remoting-command.ts'
+import { createRequest, type RemotingCommand } from '../../remoting/remoting-command.ts'
 import { TopicQueues } from '../assignment/topic-queues.ts'
 import { needsToConsume } from '../base/permissions.ts'
 import { isReadablePermission, isWritablePermission } from '../topics/permission.ts'
@@ -44,7 +45,9 @@ const TIMEOUT_MS = 1000
 /** The port of another broker is asked for again after this time. */
 const PORT_VALID_MS = 5000
 
-type Port = Pick<BrokerQueues, 'port' | 'brokerPort' | 'advertised' | 'replicas'> & TopicKind
+type Port = Pick<BrokerQueues, 'port' | 'brokerPort' | 'advertised' | 'replicas'> &
+  TopicKind &
+  Pick<FoundBroker, 'isOff' | 'knows'>
 /** Of a broker without gRPC, such as one of RocketMQ. */
 const NO_PORT: Port = { port: 0, brokerPort: 0, advertised: [], replicas: [], ...UNKNOWN_KIND }
 
@@ -52,7 +55,8 @@ interface KnownPort {
   readonly askedMs: number
   /** This broker's settings of the topic then. A change of them has probably reached all. */
   readonly config: TopicConfig | undefined
-  readonly port: Promise<Port>
+  /** Undefined when the broker has never responded. */
+  readonly port: Promise<Port | undefined>
 }
 
 /** A topic on all its brokers. */
@@ -60,8 +64,8 @@ export interface Layout extends TopicKind, Pick<Route, 'needsOwnAddresses'> {
   /** In the order of their names. Empty for a topic that nobody has or would create. */
   readonly brokers: readonly BrokerQueues[]
   readonly isNew: boolean
-  /** What is down and may hide more of its brokers. Message groups have no place meanwhile. */
-  readonly awaited: readonly string[]
+  /** The same with the brokers that serve no gRPC. */
+  readonly allBrokers: readonly BrokerQueues[]
 }
 
 /** This broker's gRPC port. */
@@ -79,8 +83,6 @@ export class GrpcRoutes {
   readonly #own: OwnPort
   readonly #queues: TopicQueues
   readonly #allQueues: TopicQueues
-  /** When each broker was first found to be down, by `performance.now()`. */
-  readonly #downSinceMs = new Map<string, number>()
   readonly #log: LimitedLogger
   /** By topic, and the address for the remoting protocol. */
   readonly #ports = new Map<string, Map<string, KnownPort>>()
@@ -139,8 +141,9 @@ export class GrpcRoutes {
 
   async layoutOf(topic: string): Promise<Layout> {
     const existing = await this.#placedBrokers(topic, kindOf(this.#parts.topics.find(topic)))
-    const brokers = existing?.brokers ?? (await this.#creators())
-    brokers.sort((left, right) => (left.name < right.name ? -1 : 1))
+    const allBrokers = existing ?? (await this.#creators())
+    allBrokers.sort((left, right) => (left.name < right.name ? -1 : 1))
+    const brokers = allBrokers.filter(({ lacksGrpc }) => !lacksGrpc)
     const kinds = brokers.filter(({ isAbsent, type }) => !isAbsent || type !== undefined)
     const own = kindOf(this.#parts.topics.find(topic))
     const kind = {
@@ -148,13 +151,7 @@ export class GrpcRoutes {
       routesGroups: kinds.length > 0 && kinds.every(({ routesGroups }) => routesGroups),
     }
     const needsOwnAddresses = brokers.length > 1 && hasGroups(kind) && !kind.routesGroups
-    return {
-      ...kind,
-      brokers,
-      isNew: existing === undefined,
-      needsOwnAddresses,
-      awaited: existing?.awaited ?? [],
-    }
+    return { ...kind, brokers, allBrokers, isNew: existing === undefined, needsOwnAddresses }
   }
 
   #warnOfClientRouting(topic: string): void {
@@ -168,28 +165,18 @@ export class GrpcRoutes {
   }
 
   /** If the topic may have message groups, brokers that are down keep their place. */
-  async #placedBrokers(topic: string, own: TopicKind) {
-    if (!hasGroups(own)) {
-      const brokers = (await this.#brokersOf(topic))?.map(({ queues }) => queues)
-      return brokers && { brokers, awaited: [] }
-    }
-    const look = () => this.#look(topic)
-    const { exists, live, unreached, kept, awaited } =
-      topic === AUTO_CREATE_TOPIC
-        ? { ...(await look()), kept: [], awaited: [] }
-        : await this.#own.layouts.update(topic, look)
-    if (!exists && kept.length === 0) return undefined
-    return { brokers: this.#withShards(topic, union([...live, ...kept], unreached)), awaited }
-  }
-
-  async #look(topic: string) {
+  async #placedBrokers(topic: string, own: TopicKind): Promise<TopicBroker[] | undefined> {
+    if (!hasGroups(own)) return (await this.#brokersOf(topic))?.map(({ queues }) => queues)
     const [found, listed] = await Promise.all([
       this.#brokersOf(topic),
       this.#allQueues.route(topic, TIMEOUT_MS),
     ])
     const live = found?.map(({ queues }) => queues) ?? []
-    const unreached = this.#unreached(listed, live)
-    return { exists: found !== undefined, found: found ?? [], live, unreached }
+    const kept =
+      topic === AUTO_CREATE_TOPIC ? [] : await this.#own.layouts.update(topic, found ?? [])
+    if (found === undefined && kept.length === 0) return undefined
+    const known = union(kept, live)
+    return this.#withShards(topic, [...known, ...this.#unreached(topic, listed, known)])
   }
 
   /** Shards share a topic, also before the name servers have heard that from all of them. */
@@ -205,9 +192,11 @@ export class GrpcRoutes {
       name,
       port,
     }))
-    return union(brokers, all).map((one) =>
-      this.#isShard(one) ? { ...one, routesGroups, type } : one,
-    )
+    return union(brokers, all).map((one) => {
+      if (!this.#isShard(one)) return one
+      const starting = one.lacksGrpc && { port: one.brokerPort, lacksGrpc: false, isAbsent: true }
+      return { ...one, ...starting, routesGroups, type }
+    })
   }
 
   #isShard({ name }: BrokerQueues): boolean {
@@ -215,21 +204,20 @@ export class GrpcRoutes {
   }
 
   /** Name servers know these even if this broker has never seen them in a route. */
-  #unreached(listed: TopicRouteData | undefined, live: readonly TopicBroker[]): TopicBroker[] {
+  #unreached(
+    topic: string,
+    listed: TopicRouteData | undefined,
+    known: readonly TopicBroker[],
+  ): TopicBroker[] {
+    const { layouts } = this.#own
     const { config, isLeading } = this.#parts
-    const nowMs = performance.now()
     return (listed?.queueDatas ?? []).flatMap((data) => {
       const name = data.brokerName
       const address = addressOf(listed, name)
-      const isUp =
-        live.some((one) => one.name === name) || (name === config.brokerName && isLeading())
-      if (address === undefined || isUp || this.#places.get(address)?.port === 0) {
-        this.#downSinceMs.delete(name)
-        return []
-      }
-      const sinceMs = this.#downSinceMs.get(name) ?? nowMs
-      this.#downSinceMs.set(name, sinceMs)
-      if (nowMs - sinceMs >= config.grpcAbsentBrokerMs) return []
+      const isKnown =
+        known.some((one) => one.name === name) || (name === config.brokerName && isLeading())
+      if (address === undefined || isKnown || this.#places.get(address)?.port === 0) return []
+      if (layouts.hasLeft(name) || layouts.of(topic).leftMs.has(name)) return []
       // Its own port serves gRPC too.
       const { host, port } = parseAddress(address)
       return { ...NO_PORT, name, host, port, ...countsOf(data), isAbsent: true }
@@ -239,7 +227,8 @@ export class GrpcRoutes {
   /** As for remoting clients, a new topic has the route of the brokers that would create it. */
   async #creators(): Promise<TopicBroker[]> {
     if (!this.#parts.config.autoCreateTopicEnable) return []
-    const brokers = (await this.#placedBrokers(AUTO_CREATE_TOPIC, UNKNOWN_KIND))?.brokers ?? []
+    const placed = (await this.#placedBrokers(AUTO_CREATE_TOPIC, UNKNOWN_KIND)) ?? []
+    const brokers = placed.filter(({ lacksGrpc }) => !lacksGrpc)
     // Separate brokers create it one by one, and each would move its message groups.
     const routesGroups = brokers.every((one) => this.#isShard(one))
     return brokers.map((queues) => ({
@@ -285,39 +274,41 @@ export class GrpcRoutes {
   ): Promise<FoundBroker[]> {
     const address = addressOf(route, data.brokerName)
     if (address === undefined) return []
-    const told = await this.#portOf(topic, address)
+    const told = await this.#portOf(topic, address, route)
     const hasMaster = route.brokerDatas.some((one) => one.brokerAddrs.get(MASTER_ID) === address)
-    if (told.port === 0 || (!hasMaster && told.replicas.length === 0)) return []
-    const place = { name: data.brokerName, host: parseAddress(address).host, ...told }
-    return [{ queues: { ...place, ...countsOf(data), isAbsent: false }, address }]
+    if (told === undefined || (!hasMaster && told.replicas.length === 0)) return []
+    const { isOff = false, knows = [], ...port } = told
+    const place = { name: data.brokerName, host: parseAddress(address).host, ...port }
+    const queues = { ...place, ...countsOf(data), isAbsent: false, lacksGrpc: told.port === 0 }
+    return [{ queues, address, isOff, knows }]
   }
 
-  #portOf(topic: string, address: string): Promise<Port> {
+  #portOf(topic: string, address: string, route: TopicRouteData): KnownPort['port'] {
     const ports = this.#ports.get(topic) ?? new Map<string, KnownPort>()
     const known = ports.get(address)
     const askedMs = performance.now()
     const config = this.#parts.topics.find(topic)?.config
     const isValid = known !== undefined && askedMs - known.askedMs < PORT_VALID_MS
     if (isValid && known.config === config) return known.port
-    const port = this.#askForPort(topic, address, known?.port)
+    const listed = route.brokerDatas.filter(({ brokerAddrs }) => brokerAddrs.has(MASTER_ID))
+    const asked = { topic, listed: listed.map(({ brokerName }) => brokerName).join(';') }
+    const port = this.#askForPort(asked, address, known?.port)
     this.#ports.set(topic, ports.set(address, { askedMs, config, port }))
     return port
   }
 
   /** A slow broker keeps its last port: leaving it out would move message groups to other ones. */
-  async #askForPort(topic: string, address: string, last?: Promise<Port>): Promise<Port> {
+  async #askForPort(
+    asked: { readonly topic: string; readonly listed: string },
+    address: string,
+    last?: KnownPort['port'],
+  ): KnownPort['port'] {
     try {
-      const asked = encodeHeaderFields(GetGrpcPortRequestHeader, { topic })
-      const request = createRequest(RequestCode.GET_GRPC_PORT, { extFields: asked })
-      const { code, extFields, body } = await this.#parts.client.invoke(
-        address,
-        request,
-        TIMEOUT_MS,
-      )
-      const isServed = code === ResponseCode.SUCCESS
-      const told = isServed ? decodeHeader(GetGrpcPortResponseHeader, extFields) : undefined
-      const replicas = told && body.length > 0 ? decodeBody(GrpcReplicaList, body).replicas : []
-      const port = told ? { ...told, advertised: told.advertised.split(';'), replicas } : NO_PORT
+      const fields = encodeHeaderFields(GetGrpcPortRequestHeader, asked)
+      const request = createRequest(RequestCode.GET_GRPC_PORT, { extFields: fields })
+      const response = await this.#parts.client.invoke(address, request, TIMEOUT_MS)
+      const port =
+        response.code === ResponseCode.SUCCESS ? this.#read(asked.topic, response) : NO_PORT
       if (port.port === 0)
         this.#log.warn(address, `${address} has no gRPC port: routes leave it out`)
       this.#places.set(address, { ...port, host: parseAddress(address).host })
@@ -325,8 +316,23 @@ export class GrpcRoutes {
     } catch (error) {
       this.#log.warn(address, `no gRPC port of ${address}: ${describeError(error)}`)
       // The next route asks again.
-      if (last === undefined) this.#ports.get(topic)?.delete(address)
-      return last ?? NO_PORT
+      if (last === undefined) this.#ports.get(asked.topic)?.delete(address)
+      return last
+    }
+  }
+
+  /** Also passes on what the other broker knows of the topic's layout. */
+  #read(topic: string, { body, extFields }: RemotingCommand): Port {
+    const { report, ...told } = decodeHeader(GetGrpcPortResponseHeader, extFields)
+    const known = report === undefined ? undefined : decodeBody(LayoutReport, Buffer.from(report))
+    const isWanted = hasGroups(kindOf(this.#parts.topics.find(topic)))
+    if (known !== undefined && isWanted) this.#own.layouts.hear(topic, known)
+    const replicas = body.length > 0 ? decodeBody(GrpcReplicaList, body).replicas : []
+    return {
+      ...told,
+      advertised: told.advertised.split(';'),
+      replicas,
+      knows: known?.members ?? [],
     }
   }
 }

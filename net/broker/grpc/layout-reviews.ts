@@ -2,10 +2,10 @@
  * Updates the layouts of topics that no client of this broker uses: their clients may come here
  * only when another broker is already down. A topic whose groups the brokers route is looked up
  *
- *     at the start         if its layout is unknown
+ *     at the start         unless it is known to be on no broker of another command
  *     after its change     which has probably reached the other brokers too
  *     for another broker   that asks about it, and may be new to it
- *     in rotation          so that absences begin and end
+ *     in rotation          for changes that only name servers know, such as `wipeWritePerm`
  */
 import { describeError } from '../../../engine/base/errors.ts'
 import { performance } from '../../../engine/base/real-timers.ts'
@@ -34,7 +34,9 @@ export class LayoutReviews {
     this.#lookUp = lookUp
     for (const { name } of parts.topics.values()) {
       this.onTopicChange(name)
-      if (layouts.isComplete(name)) this.#due.delete(name)
+      const { brokers, isComplete } = layouts.of(name)
+      if (isComplete && [...brokers.values()].every(({ isShard }) => isShard))
+        this.#due.delete(name)
     }
   }
 

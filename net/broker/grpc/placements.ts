@@ -1,9 +1,6 @@
 /**
  * Chooses the broker and the queue of a send. Clients of different languages hash a message group
- * differently, so their choice does not count. As in RocketMQ's proxy, the hash selects one of the
- * writable queues of all brokers, ordered by broker name and queue id:
- *
- *     a:0  a:1  a:2  a:3 │ b:0  b:1  b:2  b:3
+ * differently, so their choice does not count: the group goes to its home (`group-homes.ts`).
  *
  * In a topic without `routesGroups`, a group stays at the broker that the client has chosen: its
  * earlier messages may still wait there.
@@ -11,6 +8,7 @@
 import { performance } from '../../../engine/base/real-timers.ts'
 import type { BrokerQueues, SendPlacement, SendSummary } from '../../grpc/operations.ts'
 import { Code, StatusError } from '../../grpc/protocol/status.ts'
+import { homeOf, wayOut } from '../../protocol/group-homes.ts'
 import { jumpHash } from '../../protocol/jump-hash.ts'
 import type { TopicConfig } from '../../protocol/topic-config.ts'
 import { settledBefore } from '../../remoting/settled-before.ts'
@@ -82,7 +80,6 @@ export class Placements implements SendPlacement {
     // Separate brokers each create such a topic for their first message.
     const isCreatedHere = autoCreateTopicEnable && !layout.routesGroups && layout.type === 'MIXED'
     if (isCreatedHere && among === undefined) return undefined
-    if (groupHashes.length > 0 && layout.awaited.length > 0) throw unknownLayout(topic, layout)
     if (groupHashes.length > 0) return brokerOfAll(writable, groupHashes)
     const live = writable.filter(({ isAbsent, name }) => !isAbsent || name === brokerName)
     const preferred = live.filter(({ name }) => name === brokerName || among?.has(name))
@@ -100,11 +97,14 @@ export class Placements implements SendPlacement {
   queueIdOf(config: TopicConfig, groupHash: number): number {
     const { topicName, writeQueueNums } = config
     const layout = routesGroups(config) ? this.#known.get(topicName)?.layout : undefined
-    const place = layout?.routesGroups ? placeOf(layout.brokers, groupHash) : undefined
-    if (place === undefined) return jumpHash(groupHash, writeQueueNums)
-    const { name, queueId } = place
-    if (name === this.#parts.config.brokerName && queueId < writeQueueNums) return queueId
-    throw new StatusError(Code.HA_NOT_AVAILABLE, `the queues of topic ${topicName} have changed`)
+    const home = layout?.routesGroups ? homeOf(layout.brokers, groupHash) : undefined
+    if (home === undefined) return jumpHash(groupHash, writeQueueNums)
+    const { broker, queueId } = home
+    if (broker.name === this.#parts.config.brokerName && queueId < writeQueueNums) return queueId
+    const why = broker.isAbsent
+      ? wayOut(broker.name)
+      : `the queues of topic ${topicName} have changed`
+    throw new StatusError(Code.HA_NOT_AVAILABLE, why)
   }
 
   #add(topic: string): Known {
@@ -125,26 +125,9 @@ export class Placements implements SendPlacement {
   }
 }
 
-function unknownLayout(topic: string, { awaited }: Layout): StatusError {
-  const fact = `the queues of topic ${topic} are unknown without ${awaited.join(', ')}`
-  const end = 'its message groups move only after grpcAbsentBrokerMs'
-  return new StatusError(Code.HA_NOT_AVAILABLE, `${fact}: ${end}`)
-}
-
 function brokerOfAll(writable: readonly BrokerQueues[], groupHashes: readonly number[]): string {
-  const [name, other] = new Set(groupHashes.map((hash) => placeOf(writable, hash)!.name))
+  const [name, other] = new Set(groupHashes.map((hash) => homeOf(writable, hash)!.broker.name))
   if (other === undefined) return name!
   const message = 'the message groups of the batch belong to several brokers: send them separately'
   throw new StatusError(Code.BAD_REQUEST, message)
-}
-
-/** Undefined when no queue is writable. */
-function placeOf(brokers: readonly BrokerQueues[], groupHash: number) {
-  const queueCount = brokers.reduce((sum, { writeQueueCount }) => sum + writeQueueCount, 0)
-  let queueId = jumpHash(groupHash, queueCount)
-  for (const { name, writeQueueCount } of brokers) {
-    if (queueId < writeQueueCount) return { name, queueId }
-    queueId -= writeQueueCount
-  }
-  return undefined
 }

@@ -4,6 +4,7 @@
  * endpoint for several brokers: then those take turns, as the client has meant them to.
  */
 import { javaHash } from '../../../engine/format/java-hash.ts'
+import { wayOut } from '../../protocol/group-homes.ts'
 import type { CallContext, ServiceParts } from '../calls/call-context.ts'
 import { scanSendResponse } from '../calls/send-message.ts'
 import type { SendSummary } from '../operations.ts'
@@ -51,14 +52,18 @@ export function forwardSend(
   { links, spread }: ServiceParts,
   context: CallContext,
   owner: string,
+  request: AnySend,
   topics: readonly string[],
   bytes: Buffer,
 ): undefined {
   const { call } = context
+  const isHome =
+    'isScanned' in request ? request.messages.some(hasGroup) : request.messages.some(groupOf)
   links.exchange(owner, call, bytes, (outcome) => {
     if (typeof outcome === 'string') {
       spread.atEndpoint(call)?.delete(owner)
-      call.end([{ status: notForwarded(owner, outcome).status }])
+      const why = isHome ? `${outcome}; ${wayOut(owner)}` : outcome
+      call.end([{ status: notForwarded(owner, why).status }])
       return
     }
     const response = outcome.length === 1 ? outcome[0]! : Buffer.concat(outcome)
@@ -77,15 +82,17 @@ function hasGroup({ groupHash }: NewMessage): boolean {
   return groupHash !== undefined
 }
 
+function groupOf({ systemProperties: system }: SentMessage): string | undefined {
+  return system?.messageGroup || system?.liteTopic || undefined
+}
+
 function summaryOf({ broker }: ServiceParts, { call }: CallContext, request: AnySend): SendSummary {
   if ('isScanned' in request) {
     const groupHashes = request.messages.filter(hasGroup).map(({ groupHash }) => groupHash!)
     return { topic: topicNameOf(request), groupHashes }
   }
   const topic = request.messages[0]?.topic
-  const groups = request.messages.flatMap(
-    ({ systemProperties: system }) => system?.messageGroup || system?.liteTopic || [],
-  )
+  const groups = request.messages.flatMap((message) => groupOf(message) ?? [])
   return {
     topic: nameOf(topic && usedTopic(broker.namespaces, call.namespace, topic)),
     groupHashes: groups.map((group) => javaHash(group)),

@@ -108,7 +108,9 @@ export function forward(
   if (noteOf(call) !== undefined) throw notForwarded(owner, 'its master has moved')
   const topics = authorize(parts, context, request as Request)
   if (owner === SEVERAL) return forwardAcks(parts, context, request as Request)
-  if (call.method.name === 'SendMessage') return forwardSend(parts, context, owner, topics, bytes)
+  if (call.method.name === 'SendMessage') {
+    return forwardSend(parts, context, owner, request as AnySend, topics, bytes)
+  }
   const wait = call.method.name === 'ReceiveMessage' ? new Wait() : undefined
   if (wait !== undefined) {
     if (!call.connection.account.mayRead) throw new StatusError(UNREAD.code, UNREAD.message)
