@@ -73,7 +73,7 @@ function orderedQueuesOf(topic: string, configuration: string): readonly Message
     })
 }
 
-function queuesOf(topic: string, brokerName: string, count: number): MessageQueue[] {
+export function queuesOf(topic: string, brokerName: string, count: number): MessageQueue[] {
   return Array.from({ length: Math.max(count, 0) }, (_, queueId) => ({
     topic,
     brokerName,

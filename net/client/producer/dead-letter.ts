@@ -19,6 +19,7 @@ import { ClientError } from '../message/client-error.ts'
 import type { ReceivedMessage, SendResult } from '../message/message.ts'
 import { retryTopicOf } from '../message/resource-name.ts'
 import { parseProducerOptions } from './producer-options.ts'
+import { groupOf, homeChoice } from './queue-choice.ts'
 import { SendPipeline } from './send-pipeline.ts'
 
 /** The message that became a dead letter. */
@@ -68,8 +69,11 @@ export class DeadLetterSender implements AsyncDisposable {
     if (!toOrigin) await this.#checkReadsRetries(message, group)
     const topic = toOrigin ? originOf(message).originTopic : retryTopicOf(group)
     const again = outgoing(message, topic)
-    if (toOrigin || !wasPoppedBy(message, group))
-      return this.#pipeline.send(again, { timeoutMs: SEND_TIMEOUT_MS })
+    if (toOrigin || !wasPoppedBy(message, group)) {
+      const home = toOrigin ? groupOf(message) : undefined
+      const choice = home === undefined ? undefined : homeChoice(home)
+      return this.#pipeline.send(again, { timeoutMs: SEND_TIMEOUT_MS, choice })
+    }
     // Its broker moves it to the POP retry topic. `%RETRY%group` need not exist for that.
     const { routes } = this.#instance
     const { brokerName } = message.queue

@@ -2,16 +2,36 @@
 
 import { assert } from '../../../engine/base/assert.ts'
 import { javaHash } from '../../../engine/format/java-hash.ts'
-import { jumpHash } from '../../protocol/jump-hash.ts'
+import { PropertyName } from '../../../engine/format/message-const.ts'
+import { homeOf, type WritableBroker } from '../../protocol/group-homes.ts'
 import { AsyncScope } from '../instance/async-scope.ts'
 import { ClientError } from '../message/client-error.ts'
-import type { Message, QueueSelector, SendOptions } from '../message/message.ts'
+import type {
+  Message,
+  QueueSelector,
+  ReceivedMessage,
+  SendableMessage,
+  SendOptions,
+} from '../message/message.ts'
 import { type MessageQueue, queueKey } from '../message/message-queue.ts'
 import { unwrapQueue, wrapNamespace } from '../message/namespace.ts'
 import type { LatencyFaults } from './latency-fault.ts'
 
 /** The queue of an ordered send, or a function that picks it. Topics have their namespace. */
-export type QueueChoice = MessageQueue | ((queues: readonly MessageQueue[]) => MessageQueue)
+export type QueueChoice = MessageQueue | QueuePicker
+
+export interface QueuePicker {
+  (queues: readonly MessageQueue[]): MessageQueue
+  /** Whether it picks among the topic's homes, and not from its route. @default false */
+  readonly isHome?: boolean
+}
+
+/** Commands give a stored message its message group with this key. */
+const MESSAGE_GROUP = Symbol('message group')
+type GroupedMessage = Message & { readonly [MESSAGE_GROUP]?: string | undefined }
+
+/** The brokers of each list of queues. */
+const BROKERS = new WeakMap<readonly MessageQueue[], readonly WritableBroker[]>()
 
 /** Whether a broker is a preferred one. */
 export type BrokerPreference = (brokerName: string) => boolean
@@ -90,9 +110,8 @@ export function choiceOf(
 ): QueueChoice | undefined {
   const { liteTopic } = message
   if (queue === undefined && selector === undefined && shardingKey === undefined) {
-    // The choice of RocketMQ's proxy, so that all producers keep a name on one broker.
-    if (liteTopic === undefined) return undefined
-    return (queues) => queues[jumpHash(javaHash(liteTopic), queues.length)]!
+    const group = liteTopic ?? (message as GroupedMessage)[MESSAGE_GROUP]
+    return group === undefined ? undefined : homeChoice(group)
   }
   if (liteTopic !== undefined) throw invalidChoice('a lite topic chooses its own queue')
   if ([queue, selector, shardingKey].filter((given) => given !== undefined).length > 1) {
@@ -106,6 +125,49 @@ export function choiceOf(
     picked ??= pick?.(queues) ?? queueByHash(queues, shardingKey!)
     return picked
   }
+}
+
+/** Chooses the home of a message group or lite topic. */
+export function homeChoice(group: string): QueuePicker {
+  const pick = (queues: readonly MessageQueue[]): MessageQueue => {
+    const { broker, queueId } = homeOf(brokersOf(queues), javaHash(group))!
+    return { topic: queues[0]!.topic, brokerName: broker.name, queueId }
+  }
+  pick.isHome = true
+  return pick
+}
+
+/** The lite topic or the message group of a stored message. */
+export function groupOf({ properties }: ReceivedMessage): string | undefined {
+  return properties.get(PropertyName.LITE_TOPIC) ?? properties.get(PropertyName.SHARDING_KEY)
+}
+
+/** A stored message as one that goes to the same lite topic or message group again. */
+export function withHome(message: ReceivedMessage): SendableMessage {
+  const { body, flag, keys, properties, tags, topic } = message
+  const liteTopic = properties.get(PropertyName.LITE_TOPIC)
+  const grouped = {
+    topic,
+    body,
+    flag,
+    keys,
+    tags,
+    properties,
+    liteTopic,
+    [MESSAGE_GROUP]: groupOf(message),
+  }
+  return grouped
+}
+
+function brokersOf(queues: readonly MessageQueue[]): readonly WritableBroker[] {
+  if (!BROKERS.has(queues)) {
+    const counts = new Map(queues.map(({ brokerName, queueId }) => [brokerName, queueId + 1]))
+    BROKERS.set(
+      queues,
+      [...counts].map(([name, writeQueueCount]) => ({ name, writeQueueCount })),
+    )
+  }
+  return BROKERS.get(queues)!
 }
 
 /** Whether the broker of `queue` has fewer queues now. */

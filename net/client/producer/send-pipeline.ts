@@ -18,6 +18,7 @@ import {
   queueMicrotask,
   setTimeout,
 } from '../../../engine/base/real-timers.ts'
+import { wayOut } from '../../protocol/group-homes.ts'
 import { RemotingError } from '../../remoting/errors.ts'
 import { masterAddressOf } from '../instance/broker-choice.ts'
 import type { ClientInstance } from '../instance/client-instance.ts'
@@ -37,6 +38,7 @@ import type { Outcome } from './producer-call.ts'
 import { isLost, RoundRobin } from './queue-choice.ts'
 import { Send, type SendOwner, type SendPlan } from './send.ts'
 import { SendAttempts, type SenderConfig } from './send-attempt.ts'
+import { TopicHomes } from './topic-homes.ts'
 
 /** A compressor takes 256 KiB or more, and one of the four threads of Node's pool. */
 const COMPRESSIONS_MAX = 4
@@ -73,6 +75,7 @@ export class SendPipeline implements SendOwner {
   readonly copies = new BodyCopies()
   readonly counters = new ClientCounters()
   readonly #instance: ClientInstance
+  readonly #homes: TopicHomes
   readonly #unadmitted = new Fifo<Send>()
   #isAdmitting = false
   #inFlightCount = 0
@@ -83,7 +86,7 @@ export class SendPipeline implements SendOwner {
   #compressionCount = 0
   /** The time with any compression before the present period, and the start of that. */
   readonly #compressing = { earlierMs: 0, sinceMs: 0 }
-  /** By `topic` for routes, `topic/` for new routes, and `topic/broker` for connections. */
+  /** By `topic` for routes, `topic#` for homes, `topic/` for new routes, and `topic/broker` for connections. */
   readonly #holds = new Map<string, Hold>()
   /** One for the queues of each route, until the route changes. */
   readonly #roundRobins = new WeakMap<readonly MessageQueue[], RoundRobin>()
@@ -97,6 +100,7 @@ export class SendPipeline implements SendOwner {
 
   constructor(instance: ClientInstance, config: SenderConfig) {
     this.#instance = instance
+    this.#homes = new TopicHomes(instance)
     this.config = config
     this.attempts = new SendAttempts(instance, config)
   }
@@ -265,19 +269,25 @@ export class SendPipeline implements SendOwner {
       return this.#awaitNewRoute(send)
     }
     const known = this.#knownQueues(send)
-    if (this.#holds.size === 0 || !this.#holds.has(topic)) {
+    const key = isForHome(send) ? `${topic}#` : topic
+    if (this.#holds.size === 0 || !this.#holds.has(key)) {
       if (known !== undefined) return this.#choose(send, known, leftMs)
       if (typeof choice === 'object') return this.#connect(send, choice)
     }
-    this.#hold(topic, send, {
-      reach: () => this.queuesOf(topic),
+    this.#hold(key, send, {
+      reach: async () => {
+        const routed = await this.queuesOf(topic)
+        return isForHome(send) ? this.#homes.find(topic, routed) : routed
+      },
       isTransient: isServerAway,
       proceed: (next, queues) => this.#choose(next, queues),
     })
   }
 
-  #knownQueues({ message }: Send): readonly MessageQueue[] | undefined {
-    return this.#instance.routes.knownWriteRoute(message.topic)?.writeQueues
+  #knownQueues(send: Send): readonly MessageQueue[] | undefined {
+    const { topic } = send.message
+    if (isForHome(send)) return this.#homes.known(topic)
+    return this.#instance.routes.knownWriteRoute(topic)?.writeQueues
   }
 
   #awaitNewRoute(send: Send): void {
@@ -310,7 +320,11 @@ export class SendPipeline implements SendOwner {
     for (let count = 1; !isReady() && performance.now() < untilMs; count += 1) {
       // A name server may hear of the change after the broker's first rejection.
       if (count > 1) await new Promise((end) => this.attempts.pause(retryPauseMs(count - 1), end))
-      await settledWithin([this.#instance.routes.refresh(topic)], untilMs - performance.now())
+      const homes = isForHome(first) ? [this.#homes.renew(topic)] : []
+      await settledWithin(
+        [this.#instance.routes.refresh(topic), ...homes],
+        untilMs - performance.now(),
+      )
     }
     if (this.#knownQueues(first) === first.queues) this.#lasting.add(first.queues)
     // Rejected sends were called before all others, but may have come back after some.
@@ -438,6 +452,20 @@ export class SendPipeline implements SendOwner {
   #failUnsent(send: Send, error: Error): void {
     const missed = this.#missed.get(send)
     if (send.queue === undefined || missed !== undefined) send.reject(missed ?? error)
-    else this.attempts.failUnsent(send.queue, send.message, send, error)
+    else {
+      const shown = isForHome(send) ? withWayOut(error, send.queue) : error
+      this.attempts.failUnsent(send.queue, send.message, send, shown)
+    }
   }
+}
+
+function isForHome({ plan: { choice } }: Send): boolean {
+  return typeof choice === 'function' && choice.isHome === true
+}
+
+function withWayOut(error: Error, { brokerName }: MessageQueue): Error {
+  if (!(error instanceof ClientError) || !isServerAway(error)) return error
+  return new ClientError(error.code, `${error.message}; ${wayOut(brokerName)}`, {
+    cause: error.cause,
+  })
 }

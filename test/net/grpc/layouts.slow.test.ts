@@ -4,10 +4,22 @@
  */
 import { readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
+import { deferred } from '../../../engine/base/deferred.ts'
 import { javaHash } from '../../../engine/format/java-hash.ts'
+import { TopicLayouts } from '../../../net/broker/grpc/topic-layouts.ts'
+import { Producer, silentLogger } from '../../../net/client/index.ts'
+import { DeadLetterSender } from '../../../net/client/producer/dead-letter.ts'
 import { NameServer } from '../../../net/namesrv/index.ts'
+import { decodeBody } from '../../../net/protocol/json-shape.ts'
 import { jumpHash } from '../../../net/protocol/jump-hash.ts'
+import { RequestCode } from '../../../net/protocol/request-code.ts'
+import { DEPARTURES, Departures } from '../../../net/protocol/topic-layout.ts'
+import { parseAddress } from '../../../net/remoting/address.ts'
+import { RemotingClient } from '../../../net/remoting/remoting-client.ts'
+import { BrokerPair } from '../../helpers/broker-pair.ts'
+import { callAgena } from '../../helpers/called-agena.ts'
+import { requestOf } from '../../helpers/request-of.ts'
 import { RunningStandalone } from '../../helpers/running-standalone.ts'
 import { temporaryFolder } from '../../helpers/temporary-folder.ts'
 import { closeAfterTest } from '../remoting/opened.ts'
@@ -19,13 +31,15 @@ const GROUPS = Array.from({ length: 16 }, (_, at) => `order-${at}`)
 const GROUPS_OF_B = GROUPS.filter((group) => jumpHash(javaHash(group), 8) >= 4)
 
 /** Leaves both brokers stopped. No gRPC client has connected so far. */
-async function prepare(folder: string) {
+async function prepare(folder: string, type = 'FIFO', settings = {}) {
+  const warnings: string[] = []
+  const logger = { ...silentLogger, warn: (line: string) => void warnings.push(line) }
   const namesrvAddresses = [closeAfterTest(await NameServer.start({ port: 0 })).address]
   const start = async (brokerName: string) => {
     const dataDirectory = join(folder, brokerName)
     const running = await RunningStandalone.start(
-      { brokerName, namesrvAddresses },
-      { dataDirectory },
+      { brokerName, namesrvAddresses, ...settings },
+      { dataDirectory, logger },
     )
     // Otherwise it asks its own name server first.
     await running.server.broker.configure({ namesrvAddresses })
@@ -35,14 +49,14 @@ async function prepare(folder: string) {
   const saved = () => expect.poll(() => readFileSync(path, 'utf8'))
   await using a = await start('a')
   await using b = await start('b')
-  await createTopic(b, 'FIFO', { topic })
+  await createTopic(b, type, { topic })
   await saved().toContain(topic)
-  await createTopic(a, 'FIFO', { topic })
+  await createTopic(a, type, { topic })
   await saved().toContain('"a"')
   const forget = () => {
     for (const file of [path, `${path}.bak`]) rmSync(file)
   }
-  return { start, saved, forget }
+  return { nameServer: namesrvAddresses[0]!, start, saved, forget, warnings }
 }
 
 async function acceptedAt({ server }: RunningStandalone, name = topic): Promise<string[]> {
@@ -60,23 +74,144 @@ test('the layout of a quiet topic outlasts a restart, until the absence is too l
   expect(await acceptedAt(b)).toEqual(GROUPS_OF_B)
   await b.server.broker.configure({ grpcAbsentBrokerMs: 1 })
   await expect.poll(() => acceptedAt(b)).toEqual(GROUPS)
-  await saved().not.toContain('"a"')
+  await saved().toContain('"brokers":{}')
 })
 
-test.each(['returns', 'stays away'])(
-  'an unknown layout rejects message groups until the missing broker %s',
-  async (end) => {
-    using folder = temporaryFolder()
-    const { start, forget } = await prepare(folder.path)
-    forget()
-    await using b = await start('b')
-    expect(await acceptedAt(b)).toEqual([])
-    expect(await acceptedAt(b, await createTopic(b, 'FIFO'))).toEqual(GROUPS)
-    await using _a = end === 'returns' ? await start('a') : undefined
-    if (end === 'stays away') await b.server.broker.configure({ grpcAbsentBrokerMs: 1 })
-    await expect.poll(() => acceptedAt(b)).toEqual(GROUPS)
-  },
-)
+test('if nobody knows a layout, the running brokers take all groups, with one warning', async () => {
+  using folder = temporaryFolder()
+  const { start, forget, warnings } = await prepare(folder.path)
+  forget()
+  await using b = await start('b')
+  expect(await acceptedAt(b)).toEqual(GROUPS)
+  expect(warnings.filter((line) => line.startsWith('broker a is absent'))).toHaveLength(1)
+})
+
+test('a rejection names the way out, which takes effect without a client', async () => {
+  using folder = temporaryFolder()
+  const { nameServer, start, saved } = await prepare(folder.path)
+  await using b = await start('b')
+  using client = new GrpcClient(b.server.grpcAddress)
+  const messageGroup = GROUPS.find((group) => !GROUPS_OF_B.includes(group))
+  const { status } = await client.send(topic, 'body', { messageGroup })
+  expect(status.code).toBe('HA_NOT_AVAILABLE')
+  expect(status.message).toContain('health --forget a')
+  await callAgena(['health', '--forget', 'a', '-n', nameServer])
+  await saved().toContain('"brokers":{}')
+  await expect.poll(() => acceptedAt(b)).toEqual(GROUPS)
+})
+
+test('a new broker learns from a running one of those that are down', async () => {
+  using folder = temporaryFolder()
+  const { start } = await prepare(folder.path)
+  await using _b = await start('b')
+  await using c = await start('c')
+  await createTopic(c, 'FIFO', { topic })
+  const served = GROUPS.filter((group) => jumpHash(javaHash(group), 12) >= 4)
+  await expect.poll(() => acceptedAt(c)).toEqual(served)
+})
+
+test('the name server tells a restarted broker for how long another one is down', async () => {
+  using folder = temporaryFolder()
+  const { nameServer } = await prepare(folder.path)
+  await using client = new RemotingClient()
+  const departures = async () => {
+    const request = requestOf(RequestCode.GET_BROKER_CLUSTER_INFO, { [DEPARTURES]: 'true' })
+    const { extFields } = await client.invoke(nameServer, request, 30_000)
+    return decodeBody(Departures, Buffer.from(extFields.get(DEPARTURES)!))
+  }
+  await expect.poll(async () => (await departures()).absentMs.get('a')).toBeGreaterThan(0)
+  await callAgena(['health', '--forget', 'a', '-n', nameServer])
+  const { absentMs, forgotten } = await departures()
+  expect([[...absentMs.keys()], forgotten]).toEqual([['b'], ['a']])
+})
+
+test('a route does not wait for the save of its layout', async () => {
+  using folder = temporaryFolder()
+  const { start } = await prepare(folder.path)
+  await using b = await start('b')
+  await using a = await start('a')
+  const stalled = deferred<boolean>()
+  using save = vi.spyOn(TopicLayouts.prototype, 'save').mockReturnValue(stalled.promise)
+  try {
+    for (const one of [a, b]) await createTopic(one, 'FIFO', { topic: 'New' })
+    await expect.poll(() => acceptedAt(b, 'New')).toEqual(GROUPS)
+    expect(save).toHaveBeenCalled()
+  } finally {
+    stalled.resolve(true)
+  }
+})
+
+test('a new replica gets the layouts of its master', async () => {
+  using folder = temporaryFolder()
+  const { nameServer, start } = await prepare(folder.path)
+  await using pair = new BrokerPair(nameServer)
+  const master = await pair.startMaster()
+  const atMaster = { ask: pair.ask.bind(pair, 'master') }
+  const saved = ({ store }: typeof master) =>
+    expect.poll(() => readFileSync(join(store.layout.work, 'topic-layouts.json'), 'utf8'))
+  {
+    // Brokers look at such a topic only for a client.
+    await using a = await start('a')
+    const attributes = '+message.type=FIFO,+message.group.routing=client'
+    for (const one of [a, atMaster]) await createTopic(one, 'FIFO', { topic: 'Own', attributes })
+    using client = new GrpcClient(pair.masterAddress)
+    await client.route('Own')
+    await saved(master).toContain('"a"')
+  }
+  await saved(await pair.startSlave()).toContain('"a"')
+})
+
+test("a store's copy in another cluster keeps the layout, but not the addresses", async () => {
+  using folder = temporaryFolder()
+  const { start } = await prepare(folder.path)
+  await using a = await start('a')
+  const dataDirectory = join(folder.path, 'b')
+  await using copy = await RunningStandalone.start({ brokerName: 'b' }, { dataDirectory })
+  expect(await acceptedAt(copy)).toEqual(GROUPS_OF_B)
+  using client = new GrpcClient(copy.server.grpcAddress)
+  const route = JSON.stringify(await client.route(topic))
+  const [own, original] = [copy, a].map(({ server }) => parseAddress(server.grpcAddress!).port)
+  expect(route).toContain(`"port":${own}`)
+  expect(route).not.toContain(`"port":${original}`)
+})
+
+test.each([true, false])('our senders keep each lite topic at home, with gRPC %s', async (isOn) => {
+  using folder = temporaryFolder()
+  const settings = { enableLmq: true, grpcServerEnable: isOn }
+  const { nameServer, start } = await prepare(folder.path, 'LITE', settings)
+  await using b = await start('b')
+  const options = { nameServers: [nameServer], logger: silentLogger }
+  await using producer = await Producer.start({ ...options, group: 'g', sendTimeoutMs: 30_000 })
+  const send = (liteTopic: string) => producer.send({ topic, liteTopic, body: 'body' })
+  const homeOf = (name: string) => jumpHash(javaHash(name), 8) - 4
+  for (const name of GROUPS.filter((one) => !GROUPS_OF_B.includes(one))) {
+    await expect(send(name)).rejects.toThrow('health --forget a')
+  }
+  await using sender = new DeadLetterSender(options)
+  for (const name of GROUPS_OF_B) {
+    const { offsetMessageId, queue } = await send(name)
+    expect(queue).toEqual({ topic, brokerName: 'b', queueId: homeOf(name) })
+    const stored = (await producer.viewMessage(topic, offsetMessageId))!
+    expect((await sender.send(stored, 'g', true)).queue).toEqual(queue)
+    await callAgena([
+      'admin',
+      'queryMsgById',
+      '-t',
+      topic,
+      '-i',
+      offsetMessageId,
+      '-s',
+      'true',
+      '-n',
+      nameServer,
+    ])
+  }
+  const count = (id: number) => b.server.broker.store.maxQueueOffset(topic, id)
+  const counts = [0, 1, 2, 3].map(
+    (id) => 3 * GROUPS_OF_B.filter((one) => homeOf(one) === id).length,
+  )
+  await expect.poll(() => [0, 1, 2, 3].map(count)).toEqual(counts)
+})
 
 test('a store without layouts gets them at its start', async () => {
   using folder = temporaryFolder()

@@ -1,6 +1,7 @@
 import { isLightName } from '../../../../engine/format/light-names.ts'
 import type { AdminClient, StoredMessage } from '../../../client/admin/index.ts'
 import type { SendResult } from '../../../client/index.ts'
+import { withHome } from '../../../client/producer/queue-choice.ts'
 import {
   type DirectResult,
   directResultText,
@@ -180,7 +181,7 @@ async function* lookUp(
       if (message === undefined) throw notFound(topic, id)
       if (recipient !== undefined) yield await handOver(admin, message, recipient)
       else if (producer === undefined) yield await inspected(admin, message, context)
-      else yield { messageId: id, result: await producer.send(message) }
+      else yield { messageId: id, result: await producer.send(withHome(message)) }
     } catch (error) {
       if (wanted.length === 1) throw error
       context.report(error)

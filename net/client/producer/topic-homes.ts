@@ -1,0 +1,108 @@
+/**
+ * The queues over which message groups and lite topics are placed. Unlike a route, they include
+ * those of brokers that are down, which only brokers know.
+ */
+import { describeError } from '../../../engine/base/errors.ts'
+import { performance } from '../../../engine/base/real-timers.ts'
+import { encodeHeaderFields } from '../../protocol/header-table.ts'
+import { decodeBody } from '../../protocol/json-shape.ts'
+import { RequestCode } from '../../protocol/request-code.ts'
+import { ResponseCode } from '../../protocol/response-code.ts'
+import { GetGroupHomesRequestHeader, GroupHomes } from '../../protocol/topic-layout.ts'
+import { MASTER_ID } from '../../protocol/topic-route.ts'
+import { createRequest } from '../../remoting/remoting-command.ts'
+import type { ClientInstance } from '../instance/client-instance.ts'
+import { settledWithin } from '../instance/settled-within.ts'
+import { queuesOf } from '../instance/topic-queues.ts'
+import { ClientError } from '../message/client-error.ts'
+import type { MessageQueue } from '../message/message-queue.ts'
+
+/** Homes are renewed in the background after this time. Sends wait for those of twice the age. */
+const VALID_MS = 2000
+/** They go on with the old ones if brokers take longer. */
+const WAIT_MS = 500
+/** Brokers that cannot tell any, such as RocketMQ's, are asked again after this time. */
+const UNTOLD_MS = 30_000
+const TIMEOUT_MS = 2000
+/** So many are asked at once, since one may hang. */
+const ASKED_COUNT = 3
+
+interface Known {
+  /** Undefined if no broker has told any. The route counts then. */
+  queues?: readonly MessageQueue[] | undefined
+  /** By `performance.now()`. */
+  validUntilMs: number
+  renewal?: Promise<void> | undefined
+}
+
+export class TopicHomes {
+  readonly #instance: ClientInstance
+  readonly #known = new Map<string, Known>()
+  #turn = 0
+
+  constructor(instance: ClientInstance) {
+    this.#instance = instance
+  }
+
+  /** Undefined when a send has to wait for {@link find}. */
+  known(topic: string): readonly MessageQueue[] | undefined {
+    const routed = this.#instance.routes.knownWriteRoute(topic)?.writeQueues
+    const known = this.#known.get(topic)
+    if (routed === undefined || known === undefined) return undefined
+    const overdueMs = performance.now() - known.validUntilMs
+    if (overdueMs > 0) void this.renew(topic)
+    return overdueMs < VALID_MS ? (known.queues ?? routed) : undefined
+  }
+
+  /** @param routed the queues of the topic's route */
+  async find(topic: string, routed: readonly MessageQueue[]): Promise<readonly MessageQueue[]> {
+    const renewal = this.renew(topic)
+    const known = this.#known.get(topic)!
+    await (known.validUntilMs > 0 ? settledWithin([renewal], WAIT_MS) : renewal)
+    known.validUntilMs = Math.max(known.validUntilMs, performance.now())
+    return known.queues ?? routed
+  }
+
+  /** Never rejects. */
+  renew(topic: string): Promise<void> {
+    const known = this.#known.get(topic) ?? { validUntilMs: 0 }
+    this.#known.set(topic, known)
+    known.renewal ??= this.#renew(topic, known).finally(() => (known.renewal = undefined))
+    return known.renewal
+  }
+
+  async #renew(topic: string, known: Known): Promise<void> {
+    const { config, routes } = this.#instance
+    const masters = routes.brokersOf(topic).filter(({ brokerId }) => brokerId === MASTER_ID)
+    const first = this.#turn++ % masters.length
+    const asked = [...masters.slice(first), ...masters.slice(0, first)].slice(0, ASKED_COUNT)
+    let validMs = VALID_MS
+    try {
+      const queues = await Promise.any(asked.map(({ address }) => this.#ask(address, topic)))
+      if (queues.length === 0) known.queues = undefined
+      else if (JSON.stringify(queues) !== JSON.stringify(known.queues)) known.queues = queues
+    } catch (error) {
+      const { errors } = error as AggregateError
+      if (errors.length > 0 && errors.every(isUnsupported)) {
+        known.queues = undefined
+        validMs = UNTOLD_MS
+      } else
+        config.logger.info(`homes of ${topic} not renewed: ${describeError(errors[0] ?? error)}`)
+    }
+    known.validUntilMs = performance.now() + validMs
+  }
+
+  async #ask(address: string, topic: string): Promise<MessageQueue[]> {
+    const extFields = encodeHeaderFields(GetGroupHomesRequestHeader, { topic })
+    const request = createRequest(RequestCode.GET_GROUP_HOMES, { extFields })
+    const { body } = await this.#instance.brokers.invokeChecked(address, request, TIMEOUT_MS)
+    const { brokers } = decodeBody(GroupHomes, body)
+    return brokers.flatMap(({ name, writeQueueCount }) => queuesOf(topic, name, writeQueueCount))
+  }
+}
+
+/** With access control, a broker denies the requests that it does not know. */
+function isUnsupported(error: unknown): boolean {
+  const code = error instanceof ClientError ? error.responseCode : undefined
+  return code === ResponseCode.REQUEST_CODE_NOT_SUPPORTED || code === ResponseCode.NO_PERMISSION
+}
