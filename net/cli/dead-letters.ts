@@ -126,7 +126,7 @@ export async function skipToDeadLetters(group: string, options: SkipArguments): 
   process.stderr.write(`this message ${verb} a dead letter of ${group}\n`)
 }
 
-/** @throws {ClientError} `CLIENT_BROKER_NOT_FOUND` unless there is one for each broker in question */
+/** @throws {ClientError} `CLIENT_BROKER_NOT_FOUND` when a broker in question has none */
 async function mastersOf(
   admin: AdminClient,
   { broker, topic }: SkipArguments,

@@ -29,7 +29,7 @@ const FIRST_DELAY_LEVEL = 3
 const TO_DEAD_LETTERS = -1
 /** Number of checks for messages to renew during one invisible time. */
 const RENEWAL_CHECKS = 8
-/** An orderly queue is stuck when a call for it has failed, or has lasted this many milliseconds. */
+/** An orderly queue is stuck when a call for it has failed, or has lasted this many ms. */
 const STUCK_MS = 1_000
 /** The part of a feed's limits that stuck queues keep when these are reached. */
 const STUCK_SHARE = 0.5
@@ -188,8 +188,8 @@ export class PushPopping {
   }
 
   /**
-   * Keeps stuck orderly queues from filling a feed. First the messages behind the stuck ones go back
-   * to the broker, where the queue stays locked. If that is not enough, the failed ones follow.
+   * Keeps stuck orderly queues from filling a feed. First the messages behind the stuck ones go
+   * back to the broker, where the queue stays locked. If need be, the failed ones follow.
    */
   #makeRoom(feed: PopFeed): void {
     const { bytesMax, countMax } = this.#limits()

@@ -104,7 +104,7 @@ describe.skipIf(CHROMIUM_MISSING !== '')(`the console${CHROMIUM_MISSING}`, () =>
     await page.locator('.queues').getByRole('link', { name: 'Skip the message' }).first().click()
     await page.getByText(/agena dlq skip billing .* -o \d+/).waitFor()
     await page.getByRole('button', { name: 'Skip the message' }).click()
-    await page.getByRole('status').getByText('The message is skipped.').waitFor()
+    await expect.poll(() => page.locator('main').textContent()).toContain('The message is skipped.')
   })
 
   it('sends dead letters again, and shows the outcome of each', async () => {

@@ -69,7 +69,8 @@ export const offsetCommands = [
       if ('offset' in value) {
         const { broker, offset, queueId } = value
         const place = `group[${group}], topic[${topic}], queueId[${queueId}], broker[${broker}]`
-        const first = `start reset consumer offset by specified, ${place}, ${times ?? `offset[${offset}]`}`
+        const target = times ?? `offset[${offset}]`
+        const first = `start reset consumer offset by specified, ${place}, ${target}`
         return [first, `reset consumer offset to ${offset}`]
       }
       const place = `topic[${topic}], force[${isForced}], ${times}`
