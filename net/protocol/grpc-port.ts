@@ -31,6 +31,8 @@ export const GetGrpcPortResponseHeader = {
   type: optional('string'),
   /** Whether that topic has `message.group.routing=server`. */
   routesGroups: withDefault('boolean', false),
+  /** A route may show a slave that acts for its master as the master. */
+  isSlave: withDefault('boolean', false),
   /** Whether the port is 0 because of `grpcServerEnable`. */
   isOff: withDefault('boolean', false),
   /** The JSON of that topic's `LayoutReport`, if the request has `listed`. */

@@ -200,6 +200,7 @@ export class GrpcEndpoint implements Capability {
       listed === undefined ? undefined : reportOf(this.layouts.of(topic), listed.split(';'))
     const extFields = encodeHeaderFields(GetGrpcPortResponseHeader, {
       ...header,
+      isSlave: !this.#parts.isLeading(),
       isOff: !config.grpcServerEnable,
       report: told && encodeBody(LayoutReport, told).toString(),
     })

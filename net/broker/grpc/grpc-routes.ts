@@ -47,7 +47,7 @@ const PORT_VALID_MS = 5000
 
 type Port = Pick<BrokerQueues, 'port' | 'brokerPort' | 'advertised' | 'replicas'> &
   TopicKind &
-  Pick<FoundBroker, 'isOff' | 'knows'>
+  Pick<FoundBroker, 'isOff' | 'knows'> & { readonly isSlave?: boolean }
 /** Of a broker without gRPC, such as one of RocketMQ. */
 const NO_PORT: Port = { port: 0, brokerPort: 0, advertised: [], replicas: [], ...UNKNOWN_KIND }
 
@@ -276,8 +276,9 @@ export class GrpcRoutes {
     if (address === undefined) return []
     const told = await this.#portOf(topic, address, route)
     const hasMaster = route.brokerDatas.some((one) => one.brokerAddrs.get(MASTER_ID) === address)
-    if (told === undefined || (!hasMaster && told.replicas.length === 0)) return []
-    const { isOff = false, knows = [], ...port } = told
+    if (told === undefined) return []
+    const { isOff = false, isSlave = false, knows = [], ...port } = told
+    if ((!hasMaster || isSlave) && port.replicas.length === 0) return []
     const place = { name: data.brokerName, host: parseAddress(address).host, ...port }
     const queues = { ...place, ...countsOf(data), isAbsent: false, lacksGrpc: told.port === 0 }
     return [{ queues, address, isOff, knows }]

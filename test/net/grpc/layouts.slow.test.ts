@@ -161,6 +161,24 @@ test('a new replica gets the layouts of its master', async () => {
   await saved(await pair.startSlave()).toContain('"a"')
 })
 
+test('no group moves while a slave acts for its master', async () => {
+  const { address } = closeAfterTest(await NameServer.start({ port: 0, supportActingMaster: true }))
+  await using pair = new BrokerPair(address, ['enableSlaveActingMaster=true'])
+  await pair.startMaster()
+  const namesrvAddresses = [address]
+  await using z = await RunningStandalone.start({ brokerName: 'z', namesrvAddresses })
+  await z.server.broker.configure({ namesrvAddresses })
+  for (const one of [z, { ask: pair.ask.bind(pair, 'master') }])
+    await createTopic(one, 'FIFO', { topic })
+  await pair.startSlave()
+  await pair.inSync()
+  expect(await acceptedAt(z)).toEqual(GROUPS)
+  await pair.stop('master')
+  using client = new GrpcClient(z.server.grpcAddress)
+  await expect.poll(async () => (await client.route(topic)).messageQueues).toHaveLength(4)
+  expect(await acceptedAt(z)).toEqual(GROUPS_OF_B)
+})
+
 test("a store's copy in another cluster keeps the layout, but not the addresses", async () => {
   using folder = temporaryFolder()
   const { start } = await prepare(folder.path)
