@@ -25,6 +25,9 @@ const TURN_BYTES = 512 * KIB
 /** Such loads have every second turn, so a look-up does not wait behind all backlogs. */
 const SHORT_COUNT_MAX = 2
 
+/** Shared words that the thread writes, see `load-thread.ts`. Both are 0 until it has started. */
+export const LoadWord = { STEP_COUNT: 0, THREAD_ID: 1 } as const
+
 export interface LoadRequest {
   readonly id: number
   readonly files: readonly FileRanges[]

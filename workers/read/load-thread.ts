@@ -6,8 +6,9 @@ import type { Worker } from 'node:worker_threads'
 import { type Deferred, deferred } from '../../engine/base/deferred.ts'
 import { clearTimeout, setTimeout } from '../../engine/base/real-timers.ts'
 import { startThread } from '../../engine/base/supervised-thread.ts'
+import { isRunnable } from '../../engine/base/thread-state.ts'
 import { storeThreadOptions } from '../threads/thread-script.ts'
-import type { LoadReport, LoadRequest } from './load-pipeline.ts'
+import { type LoadReport, type LoadRequest, LoadWord } from './load-pipeline.ts'
 import type { FileRanges } from './load-plan.ts'
 
 const IDLE_MS = 30_000
@@ -36,8 +37,7 @@ export class LoadThread {
   isRunning = true
   readonly #worker: Worker
   readonly #pending = new Map<number, Pending>()
-  /** Written by the thread. 0 until it has started. */
-  readonly #stepCount = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT))
+  readonly #words = new Int32Array(new SharedArrayBuffer(2 * Int32Array.BYTES_PER_ELEMENT))
   readonly #idle: NodeJS.Timeout
   readonly #watch: NodeJS.Timeout
   #lastId = 0
@@ -55,7 +55,7 @@ export class LoadThread {
       }
       this.#pending.clear()
     })
-    this.#worker.postMessage(this.#stepCount)
+    this.#worker.postMessage(this.#words)
     this.#worker.on('message', (report: LoadReport) => this.#onReport(report))
     this.#idle = setTimeout(() => this.#endIfIdle(), IDLE_MS).unref()
     this.#watch = setTimeout(() => this.#check(), WATCH_MS).unref()
@@ -81,15 +81,18 @@ export class LoadThread {
   }
 
   get #hasStepped(): boolean {
-    return Atomics.load(this.#stepCount, 0) !== this.#seenStepCount
+    return Atomics.load(this.#words, LoadWord.STEP_COUNT) !== this.#seenStepCount
   }
 
   #check(): void {
     if (this.#hasStepped) {
-      this.#seenStepCount = Atomics.load(this.#stepCount, 0)
+      this.#seenStepCount = Atomics.load(this.#words, LoadWord.STEP_COUNT)
       this.#usualStepMs += (Math.min(this.#stepMs, STEP_MS_MAX) - this.#usualStepMs) * STEP_WEIGHT
       this.#stepMs = 0
-    } else if (this.#pending.size > 0 && this.#seenStepCount !== 0) this.#stepMs += WATCH_MS
+    } else if (this.#pending.size > 0 && this.#seenStepCount !== 0) {
+      // If it only lacks a core, the pool would be no faster, and take more CPU time.
+      if (!isRunnable(Atomics.load(this.#words, LoadWord.THREAD_ID))) this.#stepMs += WATCH_MS
+    }
     if (this.#pending.size > 0) this.#watch.refresh()
     if (!this.isStalled) return
     for (const { reportOrStall } of this.#pending.values()) reportOrStall.resolve(undefined)

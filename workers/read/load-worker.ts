@@ -1,12 +1,19 @@
 /** Entry of the loader's thread: the pipeline on the real disk. */
 import { parentPort, receiveMessageOnPort } from 'node:worker_threads'
+import { ownThreadId } from '../../engine/base/thread-state.ts'
 import { readFully } from '../../engine/file/file-system.ts'
 import { announceRead, disableReadAhead, tryPopulate } from '../../engine/file/hints.ts'
 import { MappedRanges } from '../../engine/file/mapped-ranges.ts'
 import { nodeFileSystem } from '../../engine/file/node-file-system.ts'
 import { nameThread } from '../../engine/file/posix.ts'
 import { sentAddress } from '../../engine/file/send-ranges.ts'
-import { type Disk, type DiskRange, LoadPipeline, type LoadRequest } from './load-pipeline.ts'
+import {
+  type Disk,
+  type DiskRange,
+  LoadPipeline,
+  type LoadRequest,
+  LoadWord,
+} from './load-pipeline.ts'
 import { EXTENT_BYTES_MAX, type FileRanges } from './load-plan.ts'
 
 const port = parentPort!
@@ -63,11 +70,10 @@ function withBuffer({ path, ranges, mapped: view, areRecords = false }: FileRang
   return { path, ranges, mapped, areRecords }
 }
 
-/** @param stepCount see `load-thread.ts` */
-function work(request: LoadRequest, stepCount: Int32Array): void {
+function work(request: LoadRequest, words: Int32Array): void {
   add(request)
   do {
-    Atomics.add(stepCount, 0, 1)
+    Atomics.add(words, LoadWord.STEP_COUNT, 1)
     for (let next = receiveMessageOnPort(port); next; next = receiveMessageOnPort(port)) {
       add(next.message as LoadRequest)
     }
@@ -75,6 +81,7 @@ function work(request: LoadRequest, stepCount: Int32Array): void {
 }
 
 nameThread('agena-loader')
-port.once('message', (stepCount: Int32Array) => {
-  port.on('message', (request: LoadRequest) => work(request, stepCount))
+port.once('message', (words: Int32Array) => {
+  Atomics.store(words, LoadWord.THREAD_ID, ownThreadId())
+  port.on('message', (request: LoadRequest) => work(request, words))
 })
