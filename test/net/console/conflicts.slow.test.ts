@@ -34,7 +34,7 @@ test('until one of them leaves, and not members that only use two protocols', as
     await using _open = await start('billing', 'open', 'two')
     await using _copy = await start('ledger', '*', 'twin')
     await expect
-      .poll(() => view.headlines)
+      .poll(() => view.headlines.toSorted())
       .toEqual([
         'The consumers of billing have different subscriptions.',
         'Two consumers of ledger have the same client id.',
