@@ -3,7 +3,7 @@
  * be wrong, so none of them throws, and no result depends on them. The portable mode makes none.
  *
  *   call                  known limits
- *   mincore               no for all that ZFS has only in its own cache, and for holes on tmpfs; yes
+ *   mincore               no for what ZFS has only in its own cache, and for holes on tmpfs; yes
  *                         for a file that the process may not write; sandboxes forbid it
  *   preadv2(RWF_NOWAIT)   from Linux 4.14, on some file systems; 0 before the end on 5.9 and 5.10
  *   MADV_POPULATE_READ    from Linux 5.14

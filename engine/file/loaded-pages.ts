@@ -9,7 +9,7 @@ import { usableMemory } from '../base/host.ts'
 import { performance } from '../base/real-timers.ts'
 import { MIB, PAGE_BYTES } from '../base/units.ts'
 
-/** A page counts for one to three periods. In one, a fast disk replaces a sixteenth of the memory. */
+/** A page counts for one to three periods. In one, a fast disk replaces 1/16 of the memory. */
 const PERIOD_MS = Math.min(250, Math.max(20, usableMemory() / 16 / MIB))
 const PAGES_PER_WORD = 16
 

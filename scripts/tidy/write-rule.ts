@@ -11,7 +11,7 @@ const EXEMPT = [
   'workers/tier/objects/',
   'workers/tier/restore.ts',
   // These open files only to read them.
-  'workers/read/loader.ts',
+  'workers/read/load-pool.ts',
   'workers/read/segment-loader.ts',
   'workers/threads/task-thread.ts',
   // It syncs, renames and deletes for the engine, which adds the reserve and the error code.

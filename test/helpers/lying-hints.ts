@@ -1,4 +1,4 @@
-/** Makes the hints of this thread lie, fail and come short, as on other kernels and file systems. */
+/** Makes the hints of this thread lie, fail and come short, as on other hosts. */
 import { constants } from 'node:os'
 import { fileAccess } from '../../engine/file/file-access.ts'
 import { libc } from '../../engine/file/libc.ts'

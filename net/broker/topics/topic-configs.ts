@@ -299,7 +299,7 @@ export class TopicConfigs implements Capability {
   /**
    * Creates a topic for its first message, from the default topic that the sender names
    * (createTopicInSendMessageMethod).
-   * @returns undefined when that is off, or the default topic is missing or may not be inherited from
+   * @returns undefined when that is off, or the default topic is missing or is no template
    */
   createForSend(request: TopicForSend): Topic | undefined {
     const { topic, defaultTopic, queueNums } = request

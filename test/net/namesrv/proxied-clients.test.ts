@@ -1,4 +1,4 @@
-/** A cloud's switch for the PROXY protocol covers all ports of a balancer, also the name server's. */
+/** A cloud's switch for the PROXY protocol covers all ports, also the name server's. */
 import { once } from 'node:events'
 import { connect } from 'node:net'
 import { expect, test } from 'vitest'

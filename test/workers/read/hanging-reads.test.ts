@@ -1,4 +1,4 @@
-/** A read that hangs delays only the readers of its data, in the pool and in the loader's thread. */
+/** A read that hangs delays only the readers of its data, in the pool and in the thread. */
 import { expect, it } from 'vitest'
 import { deferred } from '../../../engine/base/deferred.ts'
 import { KIB, MIB } from '../../../engine/base/units.ts'

@@ -114,7 +114,8 @@ export const groupChangeCommands = [
   subcommand({
     name: 'updateSubGroupList',
     about:
-      "Creates or changes the groups in a JSON list, or the user groups in a broker's subscriptionGroup.json.",
+      'Creates or changes the groups in a JSON list, or the user groups in a ' +
+      "broker's subscriptionGroup.json.",
     options: { ...TARGET_OPTIONS, path: required('f', 'filename', 'the file', PATH) },
     oneOf: TARGET_NAMES,
     ask: async (admin, { path, ...target }, context) => {

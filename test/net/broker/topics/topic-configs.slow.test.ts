@@ -265,7 +265,7 @@ describe('a topic made for its first message', () => {
     expect(topics.find('orders')).toBeUndefined()
   })
 
-  test('is not made once that is off, of TBW102 where it was saved or of any other parent', async () => {
+  test('is not made once that is off, of a saved TBW102 or of any other parent', async () => {
     const options = { ...OPTIONS, autoCreateTopicEnable: true }
     const topics = open()
     topics.put(topicConfig('other', 1))
