@@ -139,7 +139,7 @@ function textOf(member: Omit<Member, 'seenMs'>): string {
   return JSON.stringify(Member.write({ ...member, seenMs: 0, seenBy: undefined }))
 }
 
-/** The response of one name server. Those of RocketMQ and of earlier releases know no departures. */
+/** The response of one name server. RocketMQ's and earlier releases tell no departures. */
 export interface Roll extends Departures {
   /** Their addresses, by broker name. */
   readonly masters: ReadonlyMap<string, string>

@@ -1,6 +1,6 @@
 /**
  * The other brokers of each topic with message groups, in `agena/topic-layouts.json`. Name servers
- * list only the brokers that run. `group-homes.ts` has the rules, and this table gives them its facts.
+ * list only the brokers that run. This table applies the rules of `group-homes.ts`.
  */
 import { systemClock } from '../../../engine/base/real-timers.ts'
 import type { BrokerQueues } from '../../grpc/operations.ts'
@@ -203,7 +203,7 @@ export class TopicLayouts extends ProgressMap<TopicLayout> {
       this.#warnedNames.add(name)
       this.#parts.logger.warn(
         `broker ${name} is absent, and no running broker knows whether it has topics such as ` +
-          `${topic}: their message groups use the running brokers, and move if it returns with them`,
+          `${topic}: their message groups use the running brokers, and may move at its return`,
       )
     }
   }

@@ -86,7 +86,7 @@ export class SendPipeline implements SendOwner {
   #compressionCount = 0
   /** The time with any compression before the present period, and the start of that. */
   readonly #compressing = { earlierMs: 0, sinceMs: 0 }
-  /** By `topic` for routes, `topic#` for homes, `topic/` for new routes, and `topic/broker` for connections. */
+  /** By `topic` (route), `topic#` (homes), `topic/` (new route), `topic/broker` (connection). */
   readonly #holds = new Map<string, Hold>()
   /** One for the queues of each route, until the route changes. */
   readonly #roundRobins = new WeakMap<readonly MessageQueue[], RoundRobin>()

@@ -77,7 +77,7 @@ test('the layout of a quiet topic outlasts a restart, until the absence is too l
   await saved().toContain('"brokers":{}')
 })
 
-test('if nobody knows a layout, the running brokers take all groups, with one warning', async () => {
+test('if nobody knows a layout, running brokers take all groups, with one warning', async () => {
   using folder = temporaryFolder()
   const { start, forget, warnings } = await prepare(folder.path)
   forget()

@@ -232,3 +232,13 @@ test('nobody leaves while no name server responds, or just after that', () => {
   })
   expect(after).toEqual([false, true])
 })
+
+test('of a departure and a sighting, the later one counts', () => {
+  const seen = (seenMs: number) => ({
+    ...NO_LAYOUT,
+    brokers: new Map([['a', { ...new Broker('a', 'host').member, seenMs }]]),
+  })
+  const left = { ...NO_LAYOUT, leftMs: new Map([['a', 2]]) }
+  expect([merged(seen(1), left), merged(left, seen(1))]).toEqual([left, left])
+  expect([merged(seen(3), left), merged(left, seen(3))]).toEqual([seen(3), seen(3)])
+})

@@ -42,7 +42,7 @@ describe.each(['stopped', 'killed'])('a %s broker of 0.5.0', (end) => {
     using folder = temporaryFolder('released-layouts')
     await unpack(folder.path)
     await using running = await startBroker(folder.path)
-    using client = new GrpcClient((await running.server.ready())['grpc'])
+    using client = new GrpcClient(running.brokers[0])
     const { messageQueues } = await client.route('Payments')
     const names = messageQueues.map(({ broker }: { broker: { name: string } }) => broker.name)
     expect(names).toEqual(['corner', 'corner', PARTNER.name, PARTNER.name])
