@@ -5,7 +5,9 @@
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
+import { javaHash } from '../../../../engine/format/java-hash.ts'
 import { messagesIn } from '../../../../engine/format/stored-message.ts'
+import { jumpHash } from '../../../../net/protocol/jump-hash.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { callAgena } from '../../../helpers/called-agena.ts'
 import { RawMember } from '../../../helpers/raw-member.ts'
@@ -38,13 +40,16 @@ describe.each(['stopped', 'killed'])('a %s broker of 0.5.0', (end) => {
     expect([...messagesIn(body)].map((message) => message.body.toString())).toEqual(DOOR.bodies)
   })
 
-  test('keeps the queues of an absent broker in the route of a FIFO topic', async () => {
+  test('keeps the message groups of an absent broker in place', async () => {
     using folder = temporaryFolder('released-layouts')
     await unpack(folder.path)
     await using running = await startBroker(folder.path)
     using client = new GrpcClient(running.brokers[0])
-    const { messageQueues } = await client.route('Payments')
-    const names = messageQueues.map(({ broker }: { broker: { name: string } }) => broker.name)
-    expect(names).toEqual(['corner', 'corner', PARTNER.name, PARTNER.name])
+    for (const messageGroup of ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h']) {
+      const { status } = await client.send('Payments', 'body', { messageGroup })
+      const isOfPartner = jumpHash(javaHash(messageGroup), 4) >= 2
+      expect(status.code).toBe(isOfPartner ? 'HA_NOT_AVAILABLE' : 'OK')
+      expect(String(status.message).includes(PARTNER.name)).toBe(isOfPartner)
+    }
   })
 })
