@@ -105,7 +105,8 @@ test('a host name counts as its address, in an older store only with the setting
   fakeDns({ 'mq.example': ['127.0.0.1'] })
   using folder = temporaryFolder()
   mkdirSync(join(folder.path, 'config'))
-  writeFileSync(join(folder.path, 'config/topics.json'), '{"separatesNamespaces":true}')
+  const table = '{"separatesNamespaces":true,"topicConfigTable":{}}'
+  writeFileSync(join(folder.path, 'config/topics.json'), table)
   const warnings: string[] = []
   const logger = { ...silentLogger, warn: (line: string) => void warnings.push(line) }
   await using old = await RunningStandalone.start(

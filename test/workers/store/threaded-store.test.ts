@@ -169,7 +169,7 @@ describe('the index of a store', () => {
 
   it('is opened despite a foreign file, which is moved away', async () => {
     using folder = temporaryFolder('index')
-    mkdirSync(join(folder.path, 'index'))
+    await (await ThreadedStore.open(folder.path, OPTIONS)).close()
     writeFileSync(join(folder.path, 'index', 'notes.txt'), 'mine')
     await using store = await ThreadedStore.open(folder.path, OPTIONS)
     expect(store.status).toBe('open')
