@@ -1,7 +1,7 @@
 /**
  * The store with its threads: deleted and recreated topics, failed look-ups, and threads that die.
  */
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
 import { StoreError } from '../../../engine/base/errors.ts'
