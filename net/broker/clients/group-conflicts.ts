@@ -13,7 +13,7 @@ import {
   type GroupConflict,
 } from '../../protocol/group-conflicts.ts'
 import { encodeBody } from '../../protocol/json-shape.ts'
-import { retryTopicOf, TOOLS_GROUP } from '../../protocol/system-topics.ts'
+import { RETRY_PREFIX, TOOLS_GROUP } from '../../protocol/system-topics.ts'
 import type { Capability } from '../base/capability.ts'
 import type { RuntimeRows } from '../base/runtime-rows.ts'
 import { quoted } from '../filter/filter-expression.ts'
@@ -133,11 +133,14 @@ interface Differences {
 
 const NO_DIFFERENCES: Differences = {}
 
-/** Only consumers that pull subscribe to the retry topic, so that one does not count. */
-function differencesOf({ kinds, name, subscriptions }: ConsumerGroupInfo): Differences {
+/**
+ * Retry topics do not count. Only consumers that pull subscribe to the group's own, and Java's add
+ * that of POP once the broker has assigned them a queue (RebalanceImpl).
+ */
+function differencesOf({ kinds, subscriptions }: ConsumerGroupInfo): Differences {
   const differences: Differences = {}
   if (kinds.length < 2) return differences
-  const topics = [...subscriptions.keys()].filter((topic) => topic !== retryTopicOf(name))
+  const topics = [...subscriptions.keys()].filter((topic) => !topic.startsWith(RETRY_PREFIX))
   for (const topic of topics.sort()) {
     const first = kinds.find(({ filterKeys }) => filterKeys.has(topic))!
     for (const other of kinds) {

@@ -88,6 +88,12 @@ test.each([
     { orders: '*' },
     'CLUSTERING',
   ],
+  [
+    'a member without a queue, which lacks the retry topic of POP',
+    { orders: '*', '%RETRY%shop_orders': '*' },
+    { orders: '*' },
+    'CLUSTERING',
+  ],
   ['members that each read all queues', { orders: 'a' }, { orders: 'b' }, 'BROADCASTING'],
 ] as const)('%s: no conflict', async (_, first, second, messageModel) => {
   await member('one').beat({ group, topics: first, messageModel })
