@@ -36,7 +36,7 @@ import type { ClientRegistry } from '../clients/client-registry.ts'
 import type { ConsumerGroupInfo } from '../clients/consumer-group-info.ts'
 import { isBroadcastGroup } from '../subscriptions/group-attributes.ts'
 import { isSystemGroup, type SubscriptionGroups } from '../subscriptions/subscription-groups.ts'
-import { type QueueIdStore, queueIdsOf } from '../topics/queue-ids.ts'
+import type { QueueIdStore } from '../topics/queue-ids.ts'
 import type { TopicConfigs } from '../topics/topic-configs.ts'
 import type { TopicDeletions } from '../topics/topic-deletions.ts'
 import { type ConsumerOffsets, OFFSET_UNKNOWN, offsetKeyOf } from './consumer-offsets.ts'
@@ -52,7 +52,10 @@ const STATES = ['since', 'whole', 'left'] as const
 interface GroupTopic {
   /** The group reads the topic `since` its {@link starts}, as a `whole`, or has `left` it. */
   readonly state: (typeof STATES)[number]
-  /** Where the group would have started in this broker's queues when it began, unless at 0. */
+  /**
+   * Where the group would have started in this broker's queues when it began. A 0 is left out,
+   * except for a queue that was removed while the group read the topic.
+   */
   readonly starts: Map<number, number>
 }
 
@@ -80,7 +83,7 @@ export interface GroupTopicsParts {
   readonly store: FirstMessageStore &
     QueueIdStore &
     Pick<ThreadedStore, 'layout' | 'maxQueueOffset' | 'retention'>
-  readonly topics: Pick<TopicConfigs, 'find' | 'isSystem'>
+  readonly topics: Pick<TopicConfigs, 'find' | 'isSystem' | 'onChange'>
   readonly groups: Pick<SubscriptionGroups, 'get' | 'onChange' | 'values'>
   readonly offsets: ConsumerOffsets
   readonly clients: Pick<ClientRegistry, 'consumerGroup' | 'consumerGroups'>
@@ -125,7 +128,7 @@ export class GroupTopics implements Capability {
 
   /** @throws {ConfigFileError} `BROKER_TABLE_UNREADABLE` */
   constructor(parts: GroupTopicsParts) {
-    const { groups, logger, offsets, store } = parts
+    const { groups, logger, offsets, store, topics } = parts
     this.#parts = parts
     this.#file = new ConfigFile({
       path: join(store.layout.work, 'group-topics.json'),
@@ -139,6 +142,8 @@ export class GroupTopics implements Capability {
     offsets.onRemoved = (key) => {
       if (this.#entries.get(key)?.state === 'left') this.#change(key, undefined)
     }
+    // Before the capabilities hear of the change, and ask what it strands.
+    topics.onChange((name) => this.#keepRemovedQueues(name))
     groups.onChange((names) => {
       for (const group of names) {
         if (groups.get(group) !== undefined) continue
@@ -199,7 +204,11 @@ export class GroupTopics implements Capability {
     const committed = this.#parts.offsets.get(group, topic, queueId)
     if (committed >= 0) return committed
     if (this.#hasRetries(group, topic)) return 0
-    const start = this.startOf(offsetKeyOf(topic, group), queueId) ?? OFFSET_UNKNOWN
+    const key = offsetKeyOf(topic, group)
+    const isRemoved = this.#parts.topics.find(topic)?.hasQueue(queueId) === false
+    // No group needs a queue that was removed before it began.
+    if (isRemoved && this.#entries.get(key)?.starts.has(queueId) !== true) return OFFSET_UNKNOWN
+    const start = this.startOf(key, queueId) ?? OFFSET_UNKNOWN
     // Earlier releases recorded the end of every queue.
     return start > 0 && this.#startsAtZero(group, topic, queueId) ? 0 : start
   }
@@ -259,6 +268,20 @@ export class GroupTopics implements Capability {
     }
   }
 
+  /** Records that a topic's present groups need the queues that it has just lost. */
+  #keepRemovedQueues(name: string): void {
+    const topic = this.#parts.topics.find(name)
+    if (!this.#isMaster || topic === undefined || topic.formerQueueCount <= topic.queueCount) return
+    for (const key of this.#index.ofTopic(name).filter((one) => this.#isReading(one))) {
+      const { state, starts } = this.#entries.get(key)!
+      const committed = this.#parts.offsets.committedIn(key)
+      for (let queueId = topic.queueCount; queueId < topic.formerQueueCount; queueId += 1) {
+        if (!starts.has(queueId) && committed?.has(queueId) !== true) starts.set(queueId, 0)
+      }
+      this.#change(key, { state, starts })
+    }
+  }
+
   #isReading(key: string): boolean {
     return (this.#entries.get(key)?.state ?? 'left') !== 'left'
   }
@@ -284,13 +307,9 @@ export class GroupTopics implements Capability {
     return store.usedQueueIds(topic, 0).length > 0
   }
 
-  /**
-   * The members of a broadcasting group get only the messages that come after them. No group starts
-   * in a queue that was removed before it began.
-   */
+  /** The members of a broadcasting group get only the messages that come after them. */
   #startsAtZero(group: string, topic: string, queueId: number): boolean {
-    const { groups, store, topics } = this.#parts
-    if (topics.find(topic)?.hasQueue(queueId) === false) return false
+    const { groups, store } = this.#parts
     const config = groups.get(group)
     return !(config && isBroadcastGroup(config)) && hasFirstMessage(store, topic, queueId)
   }
@@ -341,11 +360,11 @@ export class GroupTopics implements Capability {
   }
 
   #begin(key: string): void {
-    const { deletions, store, topics } = this.#parts
+    const { deletions, topics } = this.#parts
     const [topic, group] = topicAndGroup(key)
-    const queueIds = deletions.isPending(topic) ? [] : queueIdsOf(store, topics.find(topic))
+    const queueCount = deletions.isPending(topic) ? 0 : (topics.find(topic)?.queueCount ?? 0)
     const entry = entryOf('since')
-    for (const queueId of queueIds) {
+    for (let queueId = 0; queueId < queueCount; queueId += 1) {
       const start = this.#presentStart(group, topic, queueId)
       if (start > 0) entry.starts.set(queueId, start)
     }

@@ -3,6 +3,7 @@
 import type { ResetOffsetRequestHeader } from '../../protocol/reset-offset.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { BrokerError } from '../base/broker-error.ts'
+import { OFFSET_UNKNOWN } from '../offsets/consumer-offsets.ts'
 import { isQueueOf, unreadQueueIdsOf } from '../topics/queue-ids.ts'
 import type { Topic } from '../topics/topic.ts'
 import { type QueueOffsets, type ResetParts, resetTarget } from './reset-parts.ts'
@@ -49,8 +50,10 @@ async function allQueues(
   }
   // Where no consumer reads, a reset can give up a lag, but must not make one.
   for (const queueId of unreadQueueIdsOf(store, topic)) {
+    const needed = groupTopics.neededOffset(group, topic.name, queueId)
+    if (needed === OFFSET_UNKNOWN) continue
     const target = await resetTarget(store, topic.name, queueId, timestamp)
-    if (target > groupTopics.neededOffset(group, topic.name, queueId)) targets.set(queueId, target)
+    if (target > needed) targets.set(queueId, target)
   }
   return targets
 }

@@ -278,7 +278,10 @@ export class TopicConfigs implements Capability {
   /** Announces all topics as changed, because the broker's permission applies to all of them. */
   renew(): void {
     this.#noteChange()
-    for (const topic of this.#topics.keys()) this.#announce(topic)
+    for (const topic of this.#topics.values()) {
+      topic.change(topic.config)
+      this.#announce(topic.name)
+    }
   }
 
   /** The name servers need a new version to notice a changed permission. */
@@ -368,8 +371,7 @@ export class TopicConfigs implements Capability {
       this.#topics.set(topic.name, topic)
       this.#byBytes.set(topic.nameBytes, 0, topic.nameBytes.length, 0, topic)
     } else {
-      topic.formerReadQueueNums = topic.config.readQueueNums
-      topic.config = config
+      topic.change(config)
     }
     return topic
   }

@@ -12,6 +12,8 @@ export class Topic {
   madeByChange = 0
   /** @internal `readQueueNums` before the last change; 0 without one. */
   formerReadQueueNums = 0
+  /** @internal The same for {@link queueCount}. */
+  formerQueueCount = 0
 
   constructor(config: TopicConfig) {
     this.name = config.topicName
@@ -27,6 +29,13 @@ export class Topic {
   /** Whether the topic has the queue, for reading or writing. */
   hasQueue(queueId: number): boolean {
     return queueId >= 0 && queueId < this.queueCount
+  }
+
+  /** @internal Takes these settings, and remembers the queue counts that they replace. */
+  change(config: TopicConfig): void {
+    this.formerReadQueueNums = this.config.readQueueNums
+    this.formerQueueCount = this.queueCount
+    this.config = config
   }
 
   /**

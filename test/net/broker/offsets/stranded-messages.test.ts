@@ -1,4 +1,6 @@
 /** Goal: messages in queues beyond `readQueueNums` count, but only for groups that miss them. */
+import { rmSync } from 'node:fs'
+import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { numbered, PopBroker, Subscription } from '../pop/pop-broker.ts'
@@ -60,4 +62,48 @@ test('a drained queue leaves no trace, also for a group that begins later', asyn
     expect(body.toString().match(/"queueId":\d/g)).toEqual(['"queueId":0', '"queueId":1'])
   }
   expect(warnings(running)).toEqual([])
+})
+
+const BEGINNINGS = {
+  async 'from the first message'(later: Subscription) {
+    const consumer = { groupName: later.group, consumeFromWhere: 'CONSUME_FROM_FIRST_OFFSET' }
+    await later.demand(RequestCode.HEART_BEAT, {}, { clientID: 'one', consumerDataSet: [consumer] })
+    await commit(later, 0)
+  },
+  async 'by a reset'(later: Subscription) {
+    await later.demand(
+      RequestCode.UPDATE_AND_CREATE_SUBSCRIPTIONGROUP,
+      {},
+      { groupName: later.group },
+    )
+    await later.demand(RequestCode.INVOKE_BROKER_TO_RESET_OFFSET, reset(later, 0))
+  },
+}
+
+test.each(Object.entries(BEGINNINGS))(
+  'a group that begins %s has no lag in queues that were removed before',
+  async (_, begin) => {
+    await using running = await PopBroker.start()
+    const reader = await behind(running)
+    await reader.createTopic(2)
+    const later = new Subscription(running.ask, reader.topic)
+    await begin(later)
+    await running.ask(RequestCode.UPDATE_BROKER_CONFIG, {}, Buffer.from('brokerPermission=4'))
+    await reader.createTopic(1)
+    expect(warnings(running)).toHaveLength(2)
+    expect([await lagOf(reader), await lagOf(later)]).toEqual([5, 0])
+  },
+)
+
+test('offsets from RocketMQ make no lag in removed queues that they lack', async () => {
+  await using running = await PopBroker.start()
+  const reader = await behind(running)
+  await reader.createTopic(2)
+  const { work } = running.broker.store.layout
+  await running.broker.close()
+  for (const name of ['group-topics.json', 'group-topics.json.bak']) {
+    rmSync(join(work, name), { force: true })
+  }
+  await running.open()
+  expect(await lagOf(reader)).toBe(0)
 })
