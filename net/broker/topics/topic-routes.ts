@@ -123,7 +123,11 @@ async function changeTopics(
   for (const { config } of asked) await deletions.whenDone(config.topicName)
   const configs = asked.map((topic) => changedConfig(parts, topic))
   for (const config of configs.filter(wantsWholeBatches)) await store.keepBatches(config.topicName)
-  const existing = configs.filter(({ topicName }) => topics.find(topicName) !== undefined)
+  // Counting stranded messages opens every queue of a topic, and a list may have thousands.
+  const shrunk = configs.filter(
+    ({ readQueueNums, topicName }) =>
+      readQueueNums < (topics.find(topicName)?.config.readQueueNums ?? 0),
+  )
   for (const config of configs) {
     // A topic that stays the same is no change for the name servers.
     if (isDeepStrictEqual(topics.find(config.topicName)?.config, config)) continue
@@ -131,7 +135,7 @@ async function changeTopics(
   }
   // The client will send to the new topic next, and needs its route.
   await parts.registered()
-  const warnings = existing.flatMap(({ topicName }) => parts.describeStranded?.(topicName) ?? [])
+  const warnings = shrunk.flatMap(({ topicName }) => parts.describeStranded?.(topicName) ?? [])
   const remark = warnings.slice(0, WARNINGS_MAX).join('\n') || undefined
   return createResponse(request, ResponseCode.SUCCESS, { remark })
 }

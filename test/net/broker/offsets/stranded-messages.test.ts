@@ -107,3 +107,12 @@ test('offsets from RocketMQ make no lag in removed queues that they lack', async
   await running.open()
   expect(await lagOf(reader)).toBe(0)
 })
+
+test('only the request that removes queues counts their messages', async () => {
+  await using running = await PopBroker.start()
+  const { topic } = await behind(running)
+  const fields = { topic, defaultTopic: 'TBW102', topicFilterType: 'SINGLE_TAG', order: false }
+  const change = { ...fields, readQueueNums: 2, writeQueueNums: 2, perm: 6 }
+  const remark = async () => (await running.ask(RequestCode.UPDATE_AND_CREATE_TOPIC, change)).remark
+  expect([await remark(), await remark()]).toEqual([expect.stringContaining('5 for'), undefined])
+})
