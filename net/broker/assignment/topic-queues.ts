@@ -3,6 +3,7 @@
  * (TopicRouteInfoManager.getTopicSubscribeInfo).
  */
 import { describeError } from '../../../engine/base/errors.ts'
+import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { nextTurn } from '../../../engine/base/real-timers.ts'
 import { SerialTasks } from '../../../engine/base/serial-tasks.ts'
@@ -33,10 +34,14 @@ export class TopicQueues {
   readonly #known = new Map<string, TopicRouteData>()
   readonly #turns = new SerialTasks()
   readonly #hasDownShards: boolean
+  readonly #log: LimitedLogger
+  /** The name server that is asked first: one that hangs would delay every route. */
+  #responder: string | undefined
 
   constructor(parts: TopicQueuesParts, { hasDownShards = false } = {}) {
     this.#hasDownShards = hasDownShards
     this.#parts = parts
+    this.#log = new LimitedLogger(parts.logger)
   }
 
   /** The readable queues; undefined when no broker has the topic. */
@@ -56,15 +61,18 @@ export class TopicQueues {
    * @param timeoutMs for each name server
    */
   async route(topic: string, timeoutMs = ROUTE_TIMEOUT_MS): Promise<TopicRouteData | undefined> {
-    for (const address of this.#parts.nameServers.addresses) {
+    const { addresses } = this.#parts.nameServers
+    const first = Math.max(0, addresses.indexOf(this.#responder ?? ''))
+    for (const address of [...addresses.slice(first), ...addresses.slice(0, first)]) {
       try {
         const route = await this.#ask(address, topic, timeoutMs)
+        this.#responder = address
         if (route === undefined) this.#known.delete(topic)
         else this.#known.set(topic, route)
         return route
       } catch (error) {
         // Ask the next name server.
-        this.#parts.logger.warn(`no route of ${topic} from ${address}: ${describeError(error)}`)
+        this.#log.warn(address, `no route of ${topic} from ${address}: ${describeError(error)}`)
       }
     }
     return this.#known.get(topic)
