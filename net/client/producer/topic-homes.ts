@@ -21,6 +21,9 @@ import type { MessageQueue } from '../message/message-queue.ts'
 const VALID_MS = 2000
 /** They go on with the old ones if brokers take longer. */
 const WAIT_MS = 500
+/** Brokers that wait for another server take this long. The next send then waits only briefly. */
+const SLOW_MS = 400
+const BRIEF_WAIT_MS = 50
 /** Brokers that cannot tell any, such as RocketMQ's, are asked again after this time. */
 const UNTOLD_MS = 30_000
 const TIMEOUT_MS = 2000
@@ -33,6 +36,8 @@ interface Known {
   /** By `performance.now()`. */
   validUntilMs: number
   renewal?: Promise<void> | undefined
+  /** Whether the last renewal was slow. */
+  isSlow?: boolean
 }
 
 export class TopicHomes {
@@ -58,7 +63,8 @@ export class TopicHomes {
   async find(topic: string, routed: readonly MessageQueue[]): Promise<readonly MessageQueue[]> {
     const renewal = this.renew(topic)
     const known = this.#known.get(topic)!
-    await (known.validUntilMs > 0 ? settledWithin([renewal], WAIT_MS) : renewal)
+    const waitMs = known.isSlow === true ? BRIEF_WAIT_MS : WAIT_MS
+    await (known.validUntilMs > 0 ? settledWithin([renewal], waitMs) : renewal)
     known.validUntilMs = Math.max(known.validUntilMs, performance.now())
     return known.queues ?? routed
   }
@@ -76,6 +82,7 @@ export class TopicHomes {
     const masters = routes.brokersOf(topic).filter(({ brokerId }) => brokerId === MASTER_ID)
     const first = this.#turn++ % masters.length
     const asked = [...masters.slice(first), ...masters.slice(0, first)].slice(0, ASKED_COUNT)
+    const startMs = performance.now()
     let validMs = VALID_MS
     try {
       const queues = await Promise.any(asked.map(({ address }) => this.#ask(address, topic)))
@@ -89,7 +96,9 @@ export class TopicHomes {
       } else
         config.logger.info(`homes of ${topic} not renewed: ${describeError(errors[0] ?? error)}`)
     }
-    known.validUntilMs = performance.now() + validMs
+    const endMs = performance.now()
+    known.isSlow = endMs - startMs >= SLOW_MS
+    known.validUntilMs = endMs + validMs
   }
 
   async #ask(address: string, topic: string): Promise<MessageQueue[]> {
