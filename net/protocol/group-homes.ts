@@ -88,7 +88,8 @@ export function revised(layout: TopicLayout, findings: Findings): TopicLayout {
     const known = layout.brokers.get(one.queues.name)
     return known === undefined || known.seenMs < startedMs || textOf(known) !== textOf(one)
   })
-  const stampOf = (name: string) => Math.max(nowMs, versionOf(layout, name) + 1)
+  // The clock may have been set back since the start.
+  const stampOf = (name: string) => Math.max(nowMs, startedMs, versionOf(layout, name) + 1)
   return merged(layout, {
     isComplete: false,
     brokers: new Map(

@@ -242,3 +242,14 @@ test('of a departure and a sighting, the later one counts', () => {
   expect([merged(seen(1), left), merged(left, seen(1))]).toEqual([left, left])
   expect([merged(seen(3), left), merged(left, seen(3))]).toEqual([seen(3), seen(3)])
 })
+
+test('a clock that is set back does not change a layout again and again', () => {
+  const place = { host: '127.0.0.1', port: 1, brokerPort: 2, advertised: [], replicas: [] }
+  const counts = { readQueueCount: 4, writeQueueCount: 4 }
+  const queues = { name: 'b', ...place, ...counts, type: 'FIFO', routesGroups: true }
+  const member = { address: '127.0.0.1:2', isShard: false, queues, seenBy: undefined }
+  const sightings = [{ member, knows: [] }]
+  const findings = { sightings, hasLeft: () => false, nowMs: 1000, startedMs: 60_000 }
+  const layout = revised(NO_LAYOUT, findings)
+  expect(revised(layout, findings)).toBe(layout)
+})
