@@ -132,6 +132,12 @@ export function informed(
   return merged(layout, { ...report.layout, brokers: new Map(others) })
 }
 
+/** Whether two layouts differ at most in when their members were seen. */
+export function isAlike(one: TopicLayout, other: TopicLayout): boolean {
+  const membersOf = ({ brokers }: TopicLayout) => [...brokers.values()].map(textOf).join()
+  return one.isComplete === other.isComplete && membersOf(one) === membersOf(other)
+}
+
 function versionOf({ brokers, leftMs }: TopicLayout, name: string): number {
   return brokers.get(name)?.seenMs ?? leftMs.get(name) ?? -1
 }

@@ -7,6 +7,7 @@ import type { BrokerQueues } from '../../grpc/operations.ts'
 import {
   type Findings,
   informed,
+  isAlike,
   merged,
   NO_LAYOUT,
   revised,
@@ -215,13 +216,15 @@ export class TopicLayouts extends ProgressMap<TopicLayout> {
 
   #set(topic: string, layout: TopicLayout): void {
     if (this.#isClosed || layout === this.of(topic)) return
+    // A start renews the times in all layouts. They wait for the periodic save.
+    const isUrgent = !isAlike(layout, this.of(topic))
     // This broker also gives routes for topics that it lacks, and does not hear of their deletion.
     const isKept = layout.brokers.size > 0 || hasGroupsHere(this.#parts, topic)
     if (isKept) this.byKey.set(topic, layout)
     else if (!this.byKey.delete(topic)) return
     this.#watch(layout.brokers)
     this.noteChange(topic)
-    void this.save()
+    if (isUrgent) void this.save()
   }
 
   #watch(members: TopicLayout['brokers']): void {

@@ -8,6 +8,7 @@ import {
   Absences,
   homeOf,
   informed,
+  isAlike,
   merged,
   NO_LAYOUT,
   type Roll,
@@ -243,7 +244,7 @@ test('of a departure and a sighting, the later one counts', () => {
   expect([merged(seen(3), left), merged(left, seen(3))]).toEqual([seen(3), seen(3)])
 })
 
-test('a clock that is set back does not change a layout again and again', () => {
+test('a start renews the times in a layout once, also if the clock is set back', () => {
   const place = { host: '127.0.0.1', port: 1, brokerPort: 2, advertised: [], replicas: [] }
   const counts = { readQueueCount: 4, writeQueueCount: 4 }
   const queues = { name: 'b', ...place, ...counts, type: 'FIFO', routesGroups: true }
@@ -252,4 +253,7 @@ test('a clock that is set back does not change a layout again and again', () => 
   const findings = { sightings, hasLeft: () => false, nowMs: 1000, startedMs: 60_000 }
   const layout = revised(NO_LAYOUT, findings)
   expect(revised(layout, findings)).toBe(layout)
+  const restarted = revised(layout, { ...findings, startedMs: 70_000 })
+  expect(restarted).not.toBe(layout)
+  expect([isAlike(layout, restarted), isAlike(layout, NO_LAYOUT)]).toEqual([true, false])
 })
