@@ -18,6 +18,8 @@ export const GetGrpcPortRequestHeader = {
   topic: optional('string'),
   /** The brokers that the sender asks about that topic, separated by `;`. */
   listed: optional('string'),
+  /** Whether the sender asks only because it was asked itself. */
+  isEcho: withDefault('boolean', false),
 } as const
 
 export const GetGrpcPortResponseHeader = {

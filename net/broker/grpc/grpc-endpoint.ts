@@ -40,7 +40,7 @@ export class GrpcEndpoint implements Capability {
   readonly cluster: GrpcCluster
   readonly layouts: TopicLayouts
   readonly tables: readonly Table[]
-  readonly #reviews: LayoutReviews
+  readonly reviews: LayoutReviews
   readonly #warning: SourceAddressWarning
   readonly #parts: GatewayParts
   readonly #server = createServer(
@@ -60,7 +60,7 @@ export class GrpcEndpoint implements Capability {
     this.#warning = new SourceAddressWarning(parts, this.cluster)
     this.layouts = new TopicLayouts(parts)
     this.tables = [this.layouts]
-    this.#reviews = new LayoutReviews(parts, this.layouts, (topic) => this.#lookUp(topic))
+    this.reviews = new LayoutReviews(parts, this.layouts, (topic) => this.#lookUp(topic))
     this.routes = [
       [RequestCode.GET_GRPC_PORT, (request) => this.#tell(request)],
       [RequestCode.GET_GROUP_HOMES, (request) => this.#tellHomes(request)],
@@ -110,12 +110,12 @@ export class GrpcEndpoint implements Capability {
 
   onTopicChange(topic: string): void {
     this.layouts.onTopicChange(topic)
-    this.#reviews.onTopicChange(topic)
+    this.reviews.onTopicChange(topic)
   }
 
   everySecond(nowMs: number): void {
     if (this.#hasLayouts) {
-      this.#reviews.everySecond(nowMs)
+      this.reviews.everySecond(nowMs)
       this.layouts.everySecond()
     }
     if (this.port !== 0) this.#warning.everySecond(nowMs)
@@ -191,8 +191,8 @@ export class GrpcEndpoint implements Capability {
 
   #tell(request: RemotingCommand): RemotingCommand {
     const { config, topics } = this.#parts
-    const { topic = '', listed } = decodeHeader(GetGrpcPortRequestHeader, request.extFields)
-    this.#reviews.onAsked(topic)
+    const { topic = '', isEcho, listed } = decodeHeader(GetGrpcPortRequestHeader, request.extFields)
+    if (!isEcho) this.reviews.onAsked(topic)
     const advertised = config.grpcAdvertisedAddresses.join(';')
     const kind = kindOf(topics.find(topic))
     const header = { port: this.port, brokerPort: config.listenPort, advertised, ...kind }

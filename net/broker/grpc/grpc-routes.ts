@@ -28,6 +28,7 @@ import { type GatewayParts, isLiteGroup } from './gateway-parts.ts'
 import type { GrpcCaller } from './grpc-caller.ts'
 import type { GrpcNamespaces } from './grpc-namespaces.ts'
 import type { GrpcReplicas } from './grpc-replicas.ts'
+import type { LayoutReviews } from './layout-reviews.ts'
 import {
   acceptedTypesOf,
   hasGroups,
@@ -74,6 +75,7 @@ export interface OwnPort {
   readonly tickets: Tickets
   readonly cluster: Cluster
   readonly layouts: TopicLayouts
+  readonly reviews: Pick<LayoutReviews, 'isEcho'>
   readonly replicas: GrpcReplicas | undefined
 }
 
@@ -304,8 +306,9 @@ export class GrpcRoutes {
     address: string,
     last?: KnownPort['port'],
   ): KnownPort['port'] {
+    const isEcho = this.#own.reviews.isEcho(asked.topic)
     try {
-      const fields = encodeHeaderFields(GetGrpcPortRequestHeader, asked)
+      const fields = encodeHeaderFields(GetGrpcPortRequestHeader, { ...asked, isEcho })
       const request = createRequest(RequestCode.GET_GRPC_PORT, { extFields: fields })
       const response = await this.#parts.client.invoke(address, request, TIMEOUT_MS)
       const port =

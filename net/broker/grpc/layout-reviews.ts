@@ -22,6 +22,10 @@ export class LayoutReviews {
   /** In the order of the rotation. */
   readonly #topics = new Set<string>()
   readonly #due = new Set<string>()
+  /** Another broker has asked about these. */
+  readonly #asked = new Set<string>()
+  /** Being looked up for no other reason. */
+  readonly #echoes = new Set<string>()
   #rotatedMs = performance.now()
   #isRunning = false
 
@@ -42,15 +46,20 @@ export class LayoutReviews {
 
   onTopicChange(topic: string): void {
     const isRouted = routesGroupsHere(this.#parts, topic)
+    this.#asked.delete(topic)
     for (const topics of [this.#topics, this.#due]) {
       if (isRouted) topics.add(topic)
       else topics.delete(topic)
     }
   }
 
-  /** This makes the other broker look too, but it then has this one's response in its cache. */
   onAsked(topic: string): void {
-    if (this.#topics.has(topic)) this.#due.add(topic)
+    if (this.#topics.has(topic)) this.#asked.add(topic)
+  }
+
+  /** Other brokers do not look for an echo, or many topics would keep them asking each other. */
+  isEcho(topic: string): boolean {
+    return this.#echoes.has(topic) && !this.#due.has(topic)
   }
 
   everySecond(nowMs: number): void {
@@ -61,15 +70,21 @@ export class LayoutReviews {
         this.#due.add(topic)
       }
     }
-    if (this.#due.size > 0 && !this.#isRunning) void this.#run()
+    if (this.#due.size + this.#asked.size > 0 && !this.#isRunning) void this.#run()
   }
 
   async #run(): Promise<void> {
-    const topics = new Set(this.#due)
+    const topics = new Set([...this.#due, ...this.#asked])
+    const echoes = new Set([...this.#asked].filter((topic) => !this.#due.has(topic)))
     this.#due.clear()
+    this.#asked.clear()
     this.#isRunning = true
     try {
-      while (topics.size > 0) await Promise.all(takeBatch(topics).map(this.#lookUp))
+      while (topics.size > 0) {
+        const batch = takeBatch(topics)
+        for (const topic of batch) if (echoes.has(topic)) this.#echoes.add(topic)
+        await Promise.all(batch.map(this.#lookUp)).finally(() => this.#echoes.clear())
+      }
     } catch (error) {
       this.#parts.logger.warn(`the layouts of topics are not updated: ${describeError(error)}`)
     }
