@@ -39,14 +39,15 @@ export function describeStranded(parts: StrandedMessagesParts, name: string): st
   if (topic === undefined) return undefined
   try {
     const queueIds = unreadQueueIdsOf(parts.store, topic)
-    const counts = queueIds.length === 0 ? [] : countsOf(parts, name, queueIds)
-    if (counts.length === 0) return undefined
+    const lastId = queueIds.findLast((queueId) => countsOf(parts, name, [queueId]).length > 0)
+    if (lastId === undefined) return undefined
+    const counts = countsOf(parts, name, queueIds)
     const named = counts.slice(0, NAMED_GROUPS_MAX)
     const rest = counts.length > named.length ? ` and ${counts.length - named.length} more` : ''
     return (
       `topic ${name} has unconsumed messages that no consumer can read with ` +
       `readQueueNums=${topic.config.readQueueNums}: ${named.join(', ')}${rest}. ` +
-      `Set readQueueNums to ${queueIds.at(-1)! + 1} until they are consumed`
+      `Set readQueueNums to ${lastId + 1} until they are consumed`
     )
   } catch (error) {
     // The change has taken effect, and must not look as if it had failed.

@@ -1,8 +1,10 @@
 /** Goal: an update keeps queue counts and order unless it names them, and tells what it resets. */
+
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { AdminClient } from '../../../../net/client/admin/index.ts'
+import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { callAgena } from '../../../helpers/called-agena.ts'
 import { RunningStandalone } from '../../../helpers/running-standalone.ts'
 import { temporaryFolder } from '../../../helpers/temporary-folder.ts'
@@ -79,8 +81,11 @@ test('fewer queues on purpose take effect, with the number of stranded messages'
   await reader.createTopic(4)
   await commit(reader, 0)
   await reader.send(numbered(7), { queueId: 2 })
+  await reader.send(['consumed'], { queueId: 3 })
+  const fields = { consumerGroup: 'traders', topic: 'Quotes', queueId: 3, commitOffset: 1 }
+  await reader.demand(RequestCode.UPDATE_CONSUMER_OFFSET, fields)
   expect(await run('updateTopic -t Quotes -r 2 -w 2')).toContain(
-    'readQueueNums=2: 7 for group traders.',
+    'readQueueNums=2: 7 for group traders. Set readQueueNums to 3 ',
   )
   expect(await topicOf('Quotes')).toMatchObject({ readQueueNums: 2 })
   expect(await run('updateTopic -t Quotes -r 3')).toBe('')
