@@ -10,6 +10,7 @@ import {
 } from '../../protocol/consume-progress.ts'
 import { ConsumerRunningInfo } from '../../protocol/consumer-running-info.ts'
 import { GetConsumerRunningInfoRequestHeader } from '../../protocol/consumer-status.ts'
+import { decodeBody } from '../../protocol/json-shape.ts'
 import { compareQueues } from '../../protocol/message-queue.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
@@ -21,10 +22,11 @@ import {
 } from '../../protocol/subscription-group.ts'
 import { ConsumeStats, GetConsumeStatsRequestHeader } from '../../protocol/topic-stats.ts'
 import { listOf, requireOptions } from '../instance/option-merge.ts'
+import { readAnswer } from '../instance/remote-failure.ts'
 import { readArgument, requestBody, requestFields } from '../instance/request-content.ts'
 import { ClientError } from '../message/client-error.ts'
 import type { MessageQueue } from '../message/message-queue.ts'
-import { type AdminCalls, type BrokerTarget, isRefusal } from './admin-calls.ts'
+import { type AdminCalls, addressOf, type BrokerTarget, isRefusal } from './admin-calls.ts'
 import { isMaster, listBrokers } from './cluster-brokers.ts'
 import { answersOfAny, inParallel } from './in-parallel.ts'
 
@@ -228,14 +230,25 @@ export class GroupAdmin {
    * The connected members of a group and their subscriptions; undefined when none is connected.
    * @param broker only members that are connected to this broker. @default all masters
    */
-  async connections(group: string, broker?: BrokerTarget): Promise<ConsumerConnection | undefined> {
+  connections(group: string, broker?: BrokerTarget): Promise<ConsumerConnection | undefined> {
+    return this.members(group, broker)
+  }
+
+  /** @internal Like {@link connections}. @param onConflict gets the warning of each broker */
+  async members(
+    group: string,
+    broker?: BrokerTarget,
+    onConflict?: (description: string) => void,
+  ): Promise<ConsumerConnection | undefined> {
     const header = { consumerGroup: group }
     const extFields = requestFields(GetConsumerConnectionListRequestHeader, header)
     const code = RequestCode.GET_CONSUMER_CONNECTION_LIST
     const brokers = broker === undefined ? await this.#masters() : [broker]
     const found = await answersOfAny(brokers, async (one) => {
       try {
-        return await this.#calls.brokerBody(one, code, ConsumerConnection, { extFields })
+        const { body, remark } = await this.#calls.broker(one, code, { extFields })
+        if (remark) onConflict?.(remark)
+        return readAnswer(`broker ${addressOf(one)}`, () => decodeBody(ConsumerConnection, body))
       } catch (error) {
         if (isRefusal(error, ResponseCode.CONSUMER_NOT_ONLINE)) return undefined
         throw error

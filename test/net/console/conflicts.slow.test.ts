@@ -1,6 +1,8 @@
 /** Goal: the console reports members that differ or share an id, even without a lag. */
+
 import { expect, test } from 'vitest'
 import { PushConsumer, silentLogger } from '../../../net/client/index.ts'
+import { callAgena } from '../../helpers/called-agena.ts'
 import { RunningStandalone } from '../../helpers/running-standalone.ts'
 import { Subscription } from '../broker/pop/pop-broker.ts'
 import { GrpcClient } from '../grpc/grpc-client.ts'
@@ -39,6 +41,9 @@ test('until one of them leaves, and not members that only use two protocols', as
         'The consumers of billing have different subscriptions.',
         'Two consumers of ledger have the same client id.',
       ])
+    const words = ['consumerConnection', '-n', running.server.nameServerAddress, '-g', 'ledger']
+    const { stderr } = await callAgena(['admin', ...words])
+    expect(stderr).toMatch(/^warning: consumers of group ledger share the client id \S+@twin/)
   }
   await expect.poll(() => view.now.findings.filter(({ isUrgent }) => isUrgent)).toEqual([])
 })

@@ -91,7 +91,7 @@ export const groupCommands = [
       group: required('g', 'consumerGroup', 'name of the group', GROUP),
       broker: MEMBERS_OPTION,
     },
-    ask: (admin, { broker, group }) => membersOf(admin, group, broker),
+    ask: (admin, { broker, group }, { warn }) => membersOf(admin, group, broker, warn),
     text: ({ connectionSet, consumeFromWhere, consumeType, messageModel, subscriptionTable }) => [
       format(CLIENT_ROW, '#ClientId', '#ClientAddr', '#Language', '#Version'),
       ...connectionSet.map(({ clientAddr, clientId, language, version }) =>
@@ -135,8 +135,9 @@ export async function membersOf(
   admin: AdminClient,
   group: string,
   broker?: string,
+  onConflict?: (description: string) => void,
 ): Promise<ConsumerConnection> {
-  const members = await admin.groups.connections(group, broker)
+  const members = await admin.groups.members(group, broker, onConflict)
   if (members !== undefined) return members
   const place = broker === undefined ? '' : ` to ${broker}`
   throw new NotFoundError(`no consumer of the group ${group} is connected${place}: start one`)
