@@ -123,10 +123,12 @@ async function changeTopics(
   for (const { config } of asked) await deletions.whenDone(config.topicName)
   const configs = asked.map((topic) => changedConfig(parts, topic))
   for (const config of configs.filter(wantsWholeBatches)) await store.keepBatches(config.topicName)
-  // Counting stranded messages opens every queue of a topic, and a list may have thousands.
+  // Counting stranded messages opens every queue of a topic, and a list may have thousands. A shard
+  // may have got the change from another one already.
+  const isCounted = parts.isShard === true && configs.length === 1
   const shrunk = configs.filter(
     ({ readQueueNums, topicName }) =>
-      readQueueNums < (topics.find(topicName)?.config.readQueueNums ?? 0),
+      isCounted || readQueueNums < (topics.find(topicName)?.config.readQueueNums ?? 0),
   )
   for (const config of configs) {
     // A topic that stays the same is no change for the name servers.
