@@ -3,8 +3,12 @@
  * that are not named. That can hide messages or end their order, so our commands keep some, and
  * print the others. Attributes change one by one, and are not concerned.
  */
+
 import { isDeepStrictEqual } from 'node:util'
-import { type BrokerTarget, ClientError } from '../../client/admin/index.ts'
+import { describeError } from '../../../engine/base/errors.ts'
+import { isRefusal } from '../../client/admin/admin-calls.ts'
+import { type BrokerTarget } from '../../client/admin/index.ts'
+import { ResponseCode } from '../../protocol/response-code.ts'
 import type { AdminContext } from './subcommand.ts'
 import { addressOf, changeEach } from './targets.ts'
 
@@ -13,6 +17,13 @@ const KEPT = {
   topic: ['readQueueNums', 'writeQueueNums', 'order'],
   group: ['retryQueueNums', 'consumeMessageOrderly'],
 }
+
+/** Rejections of a read that a repetition would not change. */
+const DENIALS = [
+  ResponseCode.NO_PERMISSION,
+  ResponseCode.REQUEST_CODE_NOT_SUPPORTED,
+  ResponseCode.SYSTEM_ERROR,
+]
 
 /** What a command wants for one topic or group. */
 export interface SettingsChange<Settings> {
@@ -82,7 +93,7 @@ function resetsOf(before: object, after: object, named: ReadonlySet<string>): st
   })
 }
 
-/** A user may be allowed to change what it may not read. */
+/** A user may be allowed to change what it may not read, and an old broker may not tell. */
 async function unlessDenied<Found>(
   { warn }: AdminContext,
   broker: BrokerTarget,
@@ -91,9 +102,9 @@ async function unlessDenied<Found>(
   try {
     return await read
   } catch (error) {
-    if (!(error instanceof ClientError) || error.responseCode === undefined) throw error
+    if (!DENIALS.some((code) => isRefusal(error, code))) throw error
     const effect = 'those that are not named get their defaults'
-    warn(`cannot read the settings on ${addressOf(broker)}, so ${effect}: ${error.message}`)
+    warn(`cannot read the settings on ${addressOf(broker)}, so ${effect}: ${describeError(error)}`)
     return undefined
   }
 }
