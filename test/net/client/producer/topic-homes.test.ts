@@ -12,7 +12,7 @@ test('a send waits only briefly after a slow renewal', async () => {
   onTestFinished(() => clock.mockRestore())
   let tookMs = 0
   let writeQueueCount = 0
-  // Each response has one more queue. Its timer ends between the brief wait and the usual one.
+  // Each response has one more queue. It comes after a wait of 50 ms, and before one of 500.
   const invokeChecked = async () => {
     await new Promise((resolve) => setTimeout(resolve, 250))
     nowMs += tookMs
