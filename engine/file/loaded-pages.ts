@@ -11,6 +11,7 @@ import { MIB, PAGE_BYTES } from '../base/units.ts'
 
 /** A page counts for one to three periods. In one, a fast disk replaces 1/16 of the memory. */
 const PERIOD_MS = Math.min(250, Math.max(20, usableMemory() / 16 / MIB))
+export const LOADED_MS_MAX = 3 * PERIOD_MS
 const PAGES_PER_WORD = 16
 
 /** By path and by the number of the word: a bit for each page. */

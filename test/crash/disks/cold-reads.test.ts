@@ -2,8 +2,10 @@
 import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { KIB, MIB } from '../../../engine/base/units.ts'
+import { LOADED_MS_MAX } from '../../../engine/file/loaded-pages.ts'
 import { SlowDisk, whyNoSlowDisk } from '../../../scripts/slow-disk/slow-disk.ts'
 import { openReader, openStore } from '../../../workers/index.ts'
 import { ThreadedStore } from '../../../workers/store/threaded-store.ts'
@@ -30,6 +32,8 @@ describe.skipIf(why !== '')(`a topic with 2 % of the log${why}`, () => {
 
   /** Evicts the store, and reads all messages. */
   async function costOf(read: () => Promise<readonly string[]>) {
+    // Until then, the pages of the previous read count as in memory, and would not be loaded.
+    await sleep(LOADED_MS_MAX)
     const drop = ['dd', 'if={}', 'iflag=nocache', 'count=0', 'status=none']
     const folders = ['commitlog', 'consumequeue', 'index', 'agena/streams']
     execFileSync('find', [...folders, '-type', 'f', '-exec', ...drop, ';'], { cwd: path })
