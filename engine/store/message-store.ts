@@ -121,9 +121,9 @@ export class MessageStore {
   readonly recovered: RecoveredStore
   readonly #lock: StoreLock
   readonly #queues = new Map<string, (ConsumeQueue | undefined)[]>()
-  /** Topics that store batches whole, with their queues by id. */
   /** The topics of which every queue has a tail. */
   readonly #listedTopics = new Set<string>()
+  /** Topics that store batches whole, with their queues by id. */
   readonly #batchQueues = new Map<string, (BatchQueue | undefined)[]>()
   readonly #descriptors: DescriptorCache
   readonly #extended: ExtendedUnits | undefined
