@@ -26,6 +26,7 @@ import { REVIVE_TOPIC_PREFIX } from '../../protocol/system-topics.ts'
 import type { Durability } from '../base/durability.ts'
 import type { ConsumerOffsets } from '../offsets/consumer-offsets.ts'
 import type { SubscriptionGroups } from '../subscriptions/subscription-groups.ts'
+import { isQueueOf } from '../topics/queue-ids.ts'
 import type { TopicConfigs } from '../topics/topic-configs.ts'
 import { NotBuiltError, type RetryCopier } from './retry-copier.ts'
 
@@ -188,7 +189,7 @@ export class ReviveLog {
       const isOpen = () =>
         groups.get(group) !== undefined &&
         topics.find(queue.topic) !== undefined &&
-        topics.find(storedTopic)?.hasQueue(queueId) === true &&
+        isQueueOf(store, topics.find(storedTopic), queueId) &&
         queueOffset < store.maxQueueOffset(storedTopic, queueId)
       const delivery = { ...EXPIRED, queueOffset, popTimeMs, isSuspended }
       const copy = await copier.start({ queue, delivery, isDead: false, isOpen })

@@ -18,6 +18,7 @@ import { BrokerError } from '../base/broker-error.ts'
 import { whenCaughtUp } from '../base/reput-wait.ts'
 import type { ConsumerFilters } from '../filter/consumer-filters.ts'
 import { isTagType, tagFilterOf } from '../filter/filter-expression.ts'
+import { isQueueOf } from '../topics/queue-ids.ts'
 import type { TopicConfigs } from '../topics/topic-configs.ts'
 
 /**
@@ -39,7 +40,7 @@ export async function queryQueueUnits(
   const header = decodeHeader(QueryConsumeQueueRequestHeader, request.extFields)
   const { topic, queueId, index, count, consumerGroup } = header
   const { store, topics } = parts
-  if (topics.find(topic)?.hasQueue(queueId) !== true) {
+  if (!isQueueOf(store, topics.find(topic), queueId)) {
     throw new BrokerError(ResponseCode.SYSTEM_ERROR, `topic ${topic} has no queue ${queueId}`)
   }
   const minQueueIndex = store.minQueueOffset(topic, queueId)

@@ -3,10 +3,9 @@
 import type { ResetOffsetRequestHeader } from '../../protocol/reset-offset.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { BrokerError } from '../base/broker-error.ts'
-import { OFFSET_UNKNOWN } from '../offsets/consumer-offsets.ts'
-import { isQueueOf, unreadQueueIdsOf } from '../topics/queue-ids.ts'
+import { isQueueOf } from '../topics/queue-ids.ts'
 import type { Topic } from '../topics/topic.ts'
-import { type QueueOffsets, type ResetParts, resetTarget } from './reset-parts.ts'
+import { type QueueOffsets, type ResetParts, resetTarget, unreadTargets } from './reset-parts.ts'
 
 /** This offset means that none is given. */
 const OFFSET_UNSET = -1
@@ -40,22 +39,15 @@ export async function resetInBroker(
 }
 
 async function allQueues(
-  { groupTopics, store }: ResetParts,
+  parts: ResetParts,
   topic: Topic,
-  { group, timestamp }: ResetOffsetRequestHeader,
+  asked: ResetOffsetRequestHeader,
 ): Promise<Map<number, number>> {
   const targets = new Map<number, number>()
   for (let queueId = 0; queueId < topic.config.readQueueNums; queueId += 1) {
-    targets.set(queueId, await resetTarget(store, topic.name, queueId, timestamp))
+    targets.set(queueId, await resetTarget(parts.store, topic.name, queueId, asked.timestamp))
   }
-  // Where no consumer reads, a reset can give up a lag, but must not make one.
-  for (const queueId of unreadQueueIdsOf(store, topic)) {
-    const needed = groupTopics.neededOffset(group, topic.name, queueId)
-    if (needed === OFFSET_UNKNOWN) continue
-    const target = await resetTarget(store, topic.name, queueId, timestamp)
-    if (target > needed) targets.set(queueId, target)
-  }
-  return targets
+  return new Map([...targets, ...(await unreadTargets(parts, topic, asked))])
 }
 
 async function oneQueue(

@@ -17,7 +17,8 @@ import { createRequest } from '../../remoting/remoting-command.ts'
 import { BrokerError } from '../base/broker-error.ts'
 import { type ClientMember, checkVersions } from '../clients/client-member.ts'
 import { OFFSET_UNKNOWN } from '../offsets/consumer-offsets.ts'
-import { type QueueOffsets, type ResetParts, resetTarget } from './reset-parts.ts'
+import type { Topic } from '../topics/topic.ts'
+import { type QueueOffsets, type ResetParts, resetTarget, unreadTargets } from './reset-parts.ts'
 
 /** First client version that knows this request (Java: MQVersion.V3_0_7_SNAPSHOT). */
 const RESET_VERSION_MIN = 28
@@ -34,13 +35,20 @@ export async function resetInClients(
   isForC: boolean,
 ): Promise<QueueOffsets> {
   const { topic, group, timestamp } = asked
-  const targets = await queueTargets(parts, asked)
+  const found = parts.topics.find(topic)
+  if (found === undefined) {
+    throw new BrokerError(ResponseCode.TOPIC_NOT_EXIST, `topic ${topic} does not exist`)
+  }
+  const targets = await queueTargets(parts, found, asked)
+  const unread = asked.isForce ? await unreadTargets(parts, found, asked) : []
   const members = [...(parts.clients.consumerGroup(group)?.members ?? [])]
   if (members.length === 0) {
     const remark = `no consumer of group ${group} is connected to reset its offsets in ${topic}`
     throw new BrokerError(ResponseCode.CONSUMER_NOT_ONLINE, remark)
   }
   checkVersions(members, RESET_VERSION_MIN)
+  // No consumer would commit these.
+  for (const [queueId, offset] of unread) parts.offsets.reset(group, topic, queueId, offset)
   for (const member of members) {
     for (const [{ queueId }, offset] of targets) {
       parts.positions.noteTold(member.connection, topic, queueId, offset)
@@ -71,16 +79,13 @@ export function tellConsumer(
 }
 
 async function queueTargets(
-  { config, store, topics, offsets }: ResetParts,
+  { config, store, offsets }: ResetParts,
+  { config: { writeQueueNums } }: Topic,
   { topic, group, timestamp, isForce }: ResetOffsetRequestHeader,
 ): Promise<QueueOffsets> {
-  const queueCount = topics.find(topic)?.config.writeQueueNums
-  if (queueCount === undefined) {
-    throw new BrokerError(ResponseCode.TOPIC_NOT_EXIST, `topic ${topic} does not exist`)
-  }
   const { brokerName } = config
   const targets: QueueOffsets = []
-  for (let queueId = 0; queueId < queueCount; queueId += 1) {
+  for (let queueId = 0; queueId < writeQueueNums; queueId += 1) {
     const current = offsets.get(group, topic, queueId)
     if (current === OFFSET_UNKNOWN) {
       const remark = `group ${group} has no offset in queue ${queueId} of ${topic}`

@@ -26,6 +26,7 @@ import type { PopQueue } from '../pop/pop-queue.ts'
 import type { PopService } from '../pop/pop-service.ts'
 import { type SendBackParts, storeDeadLetter } from '../retry/send-back.ts'
 import { boundTopicOf, isBroadcastGroup } from '../subscriptions/group-attributes.ts'
+import { isQueueOf } from '../topics/queue-ids.ts'
 import { wantsWholeBatches } from '../topics/topic-attributes.ts'
 import { tellConsumer } from './client-reset.ts'
 import type { ResetParts } from './reset-parts.ts'
@@ -74,7 +75,7 @@ function checkGroup({ clients, groups, offsets, store, topics }: SkipParts, aske
     const remark = `group ${group} does not exist`
     throw new BrokerError(ResponseCode.SUBSCRIPTION_GROUP_NOT_EXIST, remark)
   }
-  if (!topic.hasQueue(queueId)) throw illegal(`topic ${name} has no queue ${queueId}`)
+  if (!isQueueOf(store, topic, queueId)) throw illegal(`topic ${name} has no queue ${queueId}`)
   if (isBroadcastGroup(config) || clients.consumerGroup(group)?.isBroadcasting === true) {
     throw illegal(`group ${group} broadcasts: each of its consumers has a position of its own`)
   }

@@ -50,6 +50,25 @@ test('a reset gives them up, and a later one does not bring them back', async ()
   }
 })
 
+test('so does a reset that the consumers carry out', async () => {
+  await using running = await PopBroker.start({ useServerSideResetOffset: false })
+  const reader = await behind(running)
+  await reader.createTopic(1)
+  const heartbeat = { clientID: 'one', consumerDataSet: [{ groupName: reader.group }] }
+  await reader.demand(RequestCode.HEART_BEAT, {}, heartbeat)
+  await reader.demand(RequestCode.INVOKE_BROKER_TO_RESET_OFFSET, reset(reader, -1))
+  expect(await lagOf(reader)).toBe(0)
+})
+
+test('one of them can be skipped', async () => {
+  await using running = await PopBroker.start()
+  const reader = await behind(running)
+  await reader.createTopic(2)
+  const { group, topic } = reader
+  await reader.demand(RequestCode.SKIP_MESSAGE, { group, topic, queueId: 3 })
+  expect(await lagOf(reader)).toBe(4)
+})
+
 test('a drained queue leaves no trace, also for a group that begins later', async () => {
   await using running = await PopBroker.start()
   const reader = await behind(running)
