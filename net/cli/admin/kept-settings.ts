@@ -7,10 +7,10 @@
 import { isDeepStrictEqual } from 'node:util'
 import { describeError } from '../../../engine/base/errors.ts'
 import { isRefusal } from '../../client/admin/admin-calls.ts'
-import { type BrokerTarget } from '../../client/admin/index.ts'
+import type { AdminClient, BrokerTarget } from '../../client/admin/index.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import type { AdminContext } from './subcommand.ts'
-import { addressOf, changeEach } from './targets.ts'
+import { addressOf, changeEach, type Target, targetsOf } from './targets.ts'
 
 /** The settings that stay unless they are named. */
 const KEPT = {
@@ -55,12 +55,14 @@ export function namedIn(given: object): Set<string> {
   return new Set(entries.map(([key]) => key))
 }
 
-/** Updates one broker after the other, and reports those that fail. */
+/** Updates one master after the other, and reports those that fail. */
 export async function updateEach<Settings extends object, Present extends object>(
-  targets: readonly BrokerTarget[],
+  admin: AdminClient,
+  target: Target,
   context: AdminContext,
   update: SettingsUpdate<Settings, Present>,
 ): Promise<UpdatedBroker<Settings, Present>[]> {
+  const targets = await targetsOf(admin, target, context, 'masters')
   const tables = new Map<BrokerTarget, ReadonlyMap<string, Present | undefined>>()
   await changeEach(targets, context, async (broker) => {
     tables.set(broker, (await unlessDenied(context, broker, update.read(broker))) ?? new Map())

@@ -18,8 +18,8 @@ Examples:
 
 const RESEND_HELP = `
 The message goes to this group only, as a retry with all attempts left; with --to-topic, to all
-groups of its original topic. It keeps its id and its original topic and id. A group that consumes
-in order gets no retries: use --to-topic.
+groups of its original topic. It keeps its id and its original topic and id. A FIFO group of gRPC or
+POP consumers gets no retries: use --to-topic.
 `
 
 const SKIP_HELP = `

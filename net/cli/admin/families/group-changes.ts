@@ -95,8 +95,7 @@ export const groupChangeCommands = [
     oneOf: TARGET_NAMES,
     ask: async (admin, { broker, cluster, ...given }, context) => {
       const change = { name: given.groupName, asked: settingsOf(given), named: namedIn(given) }
-      const targets = await targetsOf(admin, { broker, cluster }, context, 'masters')
-      const updated = await updateEach(targets, context, {
+      const updated = await updateEach(admin, { broker, cluster }, context, {
         kind: 'group',
         changes: [change],
         // The request for a single group would create it.
@@ -120,16 +119,12 @@ export const groupChangeCommands = [
     oneOf: TARGET_NAMES,
     ask: async (admin, { path, ...target }, context) => {
       const changes = await groupsInFile(path)
-      const updated = await updateEach(
-        await targetsOf(admin, target, context, 'masters'),
-        context,
-        {
-          kind: 'group',
-          changes,
-          read: (broker) => admin.groups.configs(broker),
-          save: (broker, groups) => admin.groups.saveAll(broker, groups),
-        },
-      )
+      const updated = await updateEach(admin, target, context, {
+        kind: 'group',
+        changes,
+        read: (broker) => admin.groups.configs(broker),
+        save: (broker, groups) => admin.groups.saveAll(broker, groups),
+      })
       return updated.map(({ address }) => address)
     },
     text: (brokers, { cluster }) =>

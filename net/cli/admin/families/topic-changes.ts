@@ -95,17 +95,13 @@ export const topicChangeCommands = [
     oneOf: TARGET_NAMES,
     ask: async (admin, { path, ...target }, context) => {
       const changes = await topicsInFile(path)
-      const updated = await updateEach(
-        await targetsOf(admin, target, context, 'masters'),
-        context,
-        {
-          kind: 'topic',
-          changes,
-          read: (broker) => admin.topics.configs(broker),
-          save: async (broker, topics) =>
-            warnOfQueues(context, broker, topics, await admin.topics.changeAll(broker, topics)),
-        },
-      )
+      const updated = await updateEach(admin, target, context, {
+        kind: 'topic',
+        changes,
+        read: (broker) => admin.topics.configs(broker),
+        save: async (broker, topics) =>
+          warnOfQueues(context, broker, topics, await admin.topics.changeAll(broker, topics)),
+      })
       return updated.map(({ address }) => address)
     },
     text: (brokers) =>
@@ -172,9 +168,8 @@ async function saveTopic(
   context: AdminContext,
   change: SettingsChange<TopicSettings>,
 ): Promise<SavedTopic> {
-  const targets = await targetsOf(admin, target, context, 'masters')
   const { name, named } = change
-  const updated = await updateEach(targets, context, {
+  const updated = await updateEach(admin, target, context, {
     kind: 'topic',
     changes: [change],
     read: async (broker) => new Map([[name, await admin.topics.config(broker, name)]]),
