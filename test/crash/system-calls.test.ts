@@ -3,12 +3,14 @@
  * messages that it has not stored. It must report the error, serve pulls, and start again without
  * losses.
  */
+
 import { existsSync, realpathSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { canTrace } from '../../bench/counts/broker-trace.ts'
 import { RequestCode } from '../../net/protocol/request-code.ts'
 import { ResponseCode } from '../../net/protocol/response-code.ts'
+import { unlessGate } from '../helpers/rotation.ts'
 import { temporaryFolder } from '../helpers/temporary-folder.ts'
 import {
   expectCleanStart,
@@ -28,9 +30,11 @@ const MICROSECONDS = 1000
 describe.skipIf(!canTrace())('a failing system call (skipped without strace)', () => {
   test.each([
     ['fdatasync', 'EIO', 'SYNC_FLUSH', '4+'],
-    ['fdatasync', 'ENOSPC', 'SYNC_FLUSH', '4+'],
     ['pwrite64', 'EIO', 'ASYNC_FLUSH', '8+'],
-    ['pwrite64', 'EIO', 'SYNC_FLUSH', '8+'],
+    ...unlessGate(
+      ['fdatasync', 'ENOSPC', 'SYNC_FLUSH', '4+'],
+      ['pwrite64', 'EIO', 'SYNC_FLUSH', '8+'],
+    ),
   ])('%s with %s under %s makes the store read-only', async (call, error, flush, when) => {
     using folder = temporaryFolder('calls')
     const directory = join(realpathSync(folder.path), 'data')

@@ -28,6 +28,11 @@ export function rotating<T>(variations: readonly T[], count = 1): T[] {
   )
 }
 
+/** Variations that the gate leaves out, because another one tests the same guarantee. */
+export function unlessGate<T>(...variations: T[]): T[] {
+  return process.env['AGENA_GATE'] === '1' ? [] : variations
+}
+
 function integerOf(variable: string): number | undefined {
   const text = process.env[variable]
   if (text === undefined) return undefined

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { unlessGate } from '../helpers/rotation.ts'
 import type { Side } from './cluster.ts'
 import type { OutgoingMessage } from './java-toolbox.ts'
 import { describeWithJava } from './lane.ts'
@@ -13,28 +14,31 @@ describeWithJava('Apache RocketMQ on a store of Agena', () => exchange('agena', 
 function exchange(writer: Side, reader: Side): void {
   const suite = new Suite(writer, smallSegmentSettings)
 
-  test.each(['stop', 'kill'] as const)('keeps every message after a %s', async (end) => {
-    const topic = `Handover-${end}`
-    const written = await writeStore(suite, topic)
-    await suite.cluster[end]()
-    await suite.continueWith(reader)
+  test.each([...unlessGate('stop' as const), 'kill'] as const)(
+    'keeps every message after a %s',
+    async (end) => {
+      const topic = `Handover-${end}`
+      const written = await writeStore(suite, topic)
+      await suite.cluster[end]()
+      await suite.continueWith(reader)
 
-    const added = numbered('added', 6)
-    await suite.produce(topic, added)
-    const all = await suite.readTopic(topic, written.length + added.length)
-    expect(contents(all)).toEqual(contents([...written, ...added]))
-    // One message of each name. The query uses the index that the other side has built.
-    expect(await countByKey(suite, topic, 'key-3')).toBe(4)
-    // A killed broker may have lost the offsets of the last seconds.
-    if (end === 'stop') {
-      const rest = [...numbered('late', 10), ...added]
-      const received = await suite.consume({ topic, group: `G-${topic}` }, rest.length)
-      expect(contents(received)).toEqual(contents(rest))
-    }
-    await suite.cluster.stop()
-    await suite.continueWith(writer)
-    expect(contents(await suite.readTopic(topic, all.length))).toEqual(contents(all))
-  })
+      const added = numbered('added', 6)
+      await suite.produce(topic, added)
+      const all = await suite.readTopic(topic, written.length + added.length)
+      expect(contents(all)).toEqual(contents([...written, ...added]))
+      // One message of each name. The query uses the index that the other side has built.
+      expect(await countByKey(suite, topic, 'key-3')).toBe(4)
+      // A killed broker may have lost the offsets of the last seconds.
+      if (end === 'stop') {
+        const rest = [...numbered('late', 10), ...added]
+        const received = await suite.consume({ topic, group: `G-${topic}` }, rest.length)
+        expect(contents(received)).toEqual(contents(rest))
+      }
+      await suite.cluster.stop()
+      await suite.continueWith(writer)
+      expect(contents(await suite.readTopic(topic, all.length))).toEqual(contents(all))
+    },
+  )
 }
 
 /** Fills a topic with messages and a batch. A group consumes all but the last ten messages. */

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { isLong } from '../../helpers/crash-lane.ts'
 import { ETCD_MISSING } from '../../helpers/etcd-server.ts'
-import { firstSeed } from '../../helpers/rotation.ts'
+import { firstSeed, unlessGate } from '../../helpers/rotation.ts'
 import { deployments } from './capabilities/deployments.ts'
 import { faults } from './capabilities/faults.ts'
 import { type Plan, runCluster, type Setup } from './cluster-run.ts'
@@ -49,8 +49,8 @@ if (AGENA_SEED === undefined) {
     expect(await run((all) => parseSchedule(AGENA_SCHEDULE ?? KNOWN, all))).toBe('')
   })
 }
-for (let count = 0; count < (AGENA_SCHEDULE === undefined ? SEED_COUNT : 0); count += 1) {
-  const seed = firstSeed() + count
+const length = AGENA_SCHEDULE === undefined ? SEED_COUNT : 0
+for (const seed of unlessGate(...Array.from({ length }, (_, at) => firstSeed() + at))) {
   test(`${rule}, with AGENA_SEED=${seed}${ETCD_MISSING}`, options, async () => {
     expect(await run(planOf(seed))).toBe('')
   })

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 import { S3_MISSING } from '../../../scripts/s3/s3-server.ts'
 import { AgenaProcess } from '../../helpers/agena-process.ts'
 import { isLong } from '../../helpers/crash-lane.ts'
-import { firstSeed, rotation } from '../../helpers/rotation.ts'
+import { firstSeed, rotation, unlessGate } from '../../helpers/rotation.ts'
 import { NAMESPACES_MISSING } from '../trials/trial-network.ts'
 import type { ClusterRequest, Schedules } from './cluster-main.ts'
 import { JAVA_MISSING } from './java-client.ts'
@@ -18,10 +18,10 @@ const HAS_TIER = process.env['AGENA_WITH_TIER'] === '1'
 export const FIRST_SEED = firstSeed()
 export const SEED_COUNT = Number(AGENA_SEEDS ?? (AGENA_SEED === undefined ? (isLong ? 200 : 0) : 1))
 const COVERING_SEED = Number(AGENA_COVERING_SEED ?? AGENA_ROTATION ?? (isLong ? FIRST_SEED : 1))
-/** Every operation and fault, and then a random schedule. */
+/** Every operation and fault, and then, except in the gate, a random schedule. */
 export const COVERING = {
   variables: `AGENA_COVERING_SEED=${COVERING_SEED} AGENA_ROTATION=${rotation()}`,
-  schedules: { coveringSeed: COVERING_SEED, seeds: [rotation()] },
+  schedules: { coveringSeed: COVERING_SEED, seeds: unlessGate(rotation()) },
 }
 const SHORTEN_MS = Number(AGENA_SHORTEN_MINUTES ?? (SEED_COUNT > 0 ? 5 : 0)) * 60_000
 /** Each wait of a run has its own limit, so this only ends a program that hangs. */

@@ -26,7 +26,7 @@ describe.skipIf(ETCD_MISSING !== '')(`an elected group acts as one broker${ETCD_
   }
   if (AGENA_SEED === undefined) {
     const { schedules, variables } = COVERING
-    testCluster('in every operation and fault, and in a random schedule', variables, schedules)
+    testCluster('in every operation and fault', variables, schedules)
   }
   for (let done = 0; done < SEED_COUNT; done += SEEDS_PER_CLUSTER) {
     const [first, length] = [FIRST_SEED + done, Math.min(SEEDS_PER_CLUSTER, SEED_COUNT - done)]

@@ -2,6 +2,7 @@
  * Goal: the light queues, lite offsets and topic layouts of earlier releases keep their meaning.
  * Method: this version opens test/fixtures/store-agena/VERSION-layouts.
  */
+
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
@@ -11,6 +12,7 @@ import { jumpHash } from '../../../../net/protocol/jump-hash.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { callAgena } from '../../../helpers/called-agena.ts'
 import { RawMember } from '../../../helpers/raw-member.ts'
+import { unlessGate } from '../../../helpers/rotation.ts'
 import { pullFields } from '../../../helpers/running-standalone.ts'
 import { temporaryFolder } from '../../../helpers/temporary-folder.ts'
 import { unpackFolder } from '../../../helpers/unpack-folder.ts'
@@ -23,7 +25,7 @@ async function consume(namesrv: string, name: string, count: number): Promise<st
   return stdout.trimEnd().split('\n')
 }
 
-describe.each(['stopped', 'killed'])('a %s broker of 0.5.0', (end) => {
+describe.each([...unlessGate('stopped'), 'killed'])('a %s broker of 0.5.0', (end) => {
   const unpack = (folder: string) => unpackFolder(join(fixtureOf('0.5.0'), end), folder)
 
   test.each(['disk', 'tier'])('continues its light queues from its %s', async (source) => {

@@ -3,6 +3,7 @@
  * routing of earlier releases keep their meaning.
  * Method: this version opens test/fixtures/store-agena/VERSION-losses.
  */
+
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
@@ -12,6 +13,7 @@ import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { ResponseCode } from '../../../../net/protocol/response-code.ts'
 import { callAgena } from '../../../helpers/called-agena.ts'
 import { RawMember } from '../../../helpers/raw-member.ts'
+import { unlessGate } from '../../../helpers/rotation.ts'
 import { pullFields } from '../../../helpers/running-standalone.ts'
 import { temporaryFolder } from '../../../helpers/temporary-folder.ts'
 import { unpackFolder } from '../../../helpers/unpack-folder.ts'
@@ -35,8 +37,7 @@ async function consume(namesrv: string, topic: string, count: number): Promise<s
 
 describe.each([
   ['stopped', 'disk'],
-  ['stopped', 'tier'],
-  ['killed', 'disk'],
+  ...unlessGate(['stopped', 'tier'], ['killed', 'disk']),
   ['killed', 'tier'],
 ])('a %s broker, from its %s', (end, source) => {
   async function start(version: string, folder: string) {

@@ -4,6 +4,7 @@
  * Method: this version opens each case of test/fixtures/store-agena/VERSION-state. The servers'
  * clocks are set relative to the time of the fixture, so the date of the run does not matter.
  */
+
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Redis } from 'ioredis'
@@ -27,6 +28,7 @@ import { packageRoot } from '../../../../scripts/package-root.ts'
 import { ETCD_MISSING, EtcdServer } from '../../../helpers/etcd-server.ts'
 import { POSTGRES_MISSING, PostgresServer } from '../../../helpers/postgres-server.ts'
 import { REDIS_MISSING, RedisServer } from '../../../helpers/redis-server.ts'
+import { unlessGate } from '../../../helpers/rotation.ts'
 import { temporaryFolder } from '../../../helpers/temporary-folder.ts'
 import { unpackFolder } from '../../../helpers/unpack-folder.ts'
 import { Deployment } from './deployment.ts'
@@ -58,28 +60,32 @@ const QUICK_CHECKS = ['transactionTimeOut=100', 'transactionCheckInterval=500']
 const VISIBLE: readonly MessageState[] = ['stored', 'delivered', 'committed']
 
 describe.each(RELEASES)('the state of release %s', (release) => {
-  test.each(['single-stopped', 'single-killed'])('%s keeps its meaning', LONG, async (name) => {
-    using folder = temporaryFolder('released-state')
-    const directory = folder.path
-    const { endedAtMs, messages } = await unpack(join(release, name), directory)
-    using clock = new FixtureClock(endedAtMs + MINUTE_MS)
-    {
-      await using deployment = await Deployment.start({ servers, directory })
-      await deployment.startBroker('a', QUICK_CHECKS)
-      await expectAsLeft(deployment, messages)
-      await expectUsers(deployment)
-      await finishTransactionsAndRecall(deployment, messages)
-      await deployment.stop('SIGTERM')
-    }
-    clock.set(endedAtMs + MONTH_MS)
-    await using later = await Deployment.start({ servers, directory })
-    await later.startBroker('a')
-    await expectAllDelivered(later, messages)
-    await later.stop('SIGTERM')
-    await expectWholeStore(join(directory, 'a'))
-  })
+  test.each([...unlessGate('single-stopped'), 'single-killed'])(
+    '%s keeps its meaning',
+    LONG,
+    async (name) => {
+      using folder = temporaryFolder('released-state')
+      const directory = folder.path
+      const { endedAtMs, messages } = await unpack(join(release, name), directory)
+      using clock = new FixtureClock(endedAtMs + MINUTE_MS)
+      {
+        await using deployment = await Deployment.start({ servers, directory })
+        await deployment.startBroker('a', QUICK_CHECKS)
+        await expectAsLeft(deployment, messages)
+        await expectUsers(deployment)
+        await finishTransactionsAndRecall(deployment, messages)
+        await deployment.stop('SIGTERM')
+      }
+      clock.set(endedAtMs + MONTH_MS)
+      await using later = await Deployment.start({ servers, directory })
+      await later.startBroker('a')
+      await expectAllDelivered(later, messages)
+      await later.stop('SIGTERM')
+      await expectWholeStore(join(directory, 'a'))
+    },
+  )
 
-  test.skipIf(ETCD_MISSING !== '').each(['group-stopped', 'group-killed'])(
+  test.skipIf(ETCD_MISSING !== '').each([...unlessGate('group-stopped'), 'group-killed'])(
     `%s keeps its meaning${ETCD_MISSING}`,
     LONG,
     async (name) => {

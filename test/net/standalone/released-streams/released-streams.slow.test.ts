@@ -3,18 +3,20 @@
  * meaning, and streams get back the events that its replay skipped.
  * Method: this version opens test/fixtures/store-agena/0.2.0-streams.
  */
+
 import { readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { silentLogger } from '../../../../engine/base/logger.ts'
 import { type LogReader, type LogStore, openReader, openStore } from '../../../../workers/index.ts'
 import { callAgena } from '../../../helpers/called-agena.ts'
+import { unlessGate } from '../../../helpers/rotation.ts'
 import { temporaryFolder } from '../../../helpers/temporary-folder.ts'
 import { unpackFolder } from '../../../helpers/unpack-folder.ts'
 import { RunningShards } from '../../cli/shards/running-shards.ts'
 import { bodyOf, type Event, FIXTURE, LIBRARY, ORDERS, shardSettings } from './fixture.ts'
 
-describe.each(['stopped', 'killed'])('%s', (end) => {
+describe.each([...unlessGate('stopped'), 'killed'])('%s', (end) => {
   // After a kill, both wait for the end of the tier's lease.
   test.concurrent.each(['disk', 'tier'])(
     'a library has its streams, from its %s',
