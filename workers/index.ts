@@ -16,7 +16,7 @@ export type {
   ReadableLogQueue,
 } from './library/log-queue.ts'
 export { type LogReader, openReader } from './library/log-reader.ts'
-export type { LogRecord } from './library/log-record.ts'
+export type { KeyedMessage, LogRecord } from './library/log-record.ts'
 export type { LogRange, QueueRange, StreamRange } from './library/log-source.ts'
 export {
   type BackupOptions,
@@ -35,7 +35,7 @@ export type { LogRead } from './library/read-page.ts'
 export type { Scan } from './library/scan.ts'
 export type { ScanOptions, ScanRange } from './library/scan-options.ts'
 export { StoreConflict } from './library/store-conflict.ts'
-export type { TrimOptions, TrimRange } from './library/trim.ts'
+export type { LogHolder, TrimOptions, TrimRange } from './library/trim.ts'
 export type { TruncateOptions, TruncateRange } from './library/truncation.ts'
 export type { Codec } from './library/typed-values.ts'
 export type { ThreadedStoreOptions } from './threads/threaded-store-options.ts'

@@ -17,6 +17,8 @@ import { snippetsIn } from './snippets.ts'
 const KILL_COUNT = 2
 const ACCOUNT_COUNT = 1000
 const ENDLESS = '1000000000'
+/** Makes the snapshot of the write-ahead log larger than a message, and than a segment. */
+const BALLAST = `ballast: '€'.repeat(3_500_000)`
 const WAIT = { timeout: 60_000, interval: 10 }
 const GUIDE = snippetsIn(readFileSync(join(packageRoot, 'docs/store-library.md'), 'utf8'), 'ts')
 
@@ -34,10 +36,8 @@ class Program implements AsyncDisposable {
   /** Runs it once, which creates its store. */
   static async create(store: string, ...words: string[]): Promise<Program> {
     const program = new Program(store)
-    await writeCompiled(
-      program.#path,
-      GUIDE.find(({ code }) => code.includes(`'./${store}'`))!.code,
-    )
+    const { code } = GUIDE.find((one) => one.code.includes(`'./${store}'`))!
+    await writeCompiled(program.#path, code.replace('next: 0 }', `next: 0, ${BALLAST} }`))
     await program.finish('0', ...words)
     return program
   }
@@ -155,7 +155,8 @@ test('the write-ahead log applies each change once', async () => {
   await using program = await Program.create('wal')
   await program.kill('changes')
   const total = (Math.ceil((await program.count('changes')) / 1000) + 2) * 1000
-  expect(await program.finish(`${total}`)).toBe(`${total / 50} true\n`)
+  expect(await program.finish(`${total}`)).toBe(`${total / 50}\n`)
+  expect((await (await program.reader()).range('changes')).minOffset).toBeGreaterThan(0)
 })
 
 test('the Raft log keeps its term, and no replaced entry returns', async () => {

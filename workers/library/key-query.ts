@@ -2,10 +2,9 @@ import { StoreError } from '../../engine/base/errors.ts'
 import { indexKeyHash } from '../../engine/format/index-format.ts'
 import { PropertyName } from '../../engine/format/message-const.ts'
 import { createRecordView, readRecord } from '../../engine/format/record-decoder.ts'
-import type { StoredMessage } from '../../engine/format/stored-message.ts'
 import type { ThreadedStore } from '../store/threaded-store.ts'
 import { checkCount, checkOptions, checkQueue, invalid } from './arguments.ts'
-import { keysIn, messageOf } from './log-record.ts'
+import { type KeyedMessage, messageOf, withKeys } from './log-record.ts'
 
 /** Limits of `query`. */
 export interface QueryRange {
@@ -46,11 +45,11 @@ export function checkQuery(topic: string, key: string, range: QueryRange): KeyQu
  * The newest messages that match, oldest first. The index has only hashes and whole seconds, so
  * each of its candidates is compared.
  */
-export async function queryByKey(store: ThreadedStore, query: KeyQuery): Promise<StoredMessage[]> {
+export async function queryByKey(store: ThreadedStore, query: KeyQuery): Promise<KeyedMessage[]> {
   const { topic, key, fromMs: beginTimestampMs, toMs: endTimestampMs, countMax } = query
   if (!store.config.index) throw new StoreError('STORE_OPTION_INVALID', 'query needs index: true')
   const wanted = { keyHash: indexKeyHash(topic, key), beginTimestampMs, endTimestampMs }
-  const found: StoredMessage[] = []
+  const found: KeyedMessage[] = []
   const seen = new Set<number>()
   const view = createRecordView()
   for (let count = countMax; found.length < countMax; count *= GROWTH) {
@@ -65,7 +64,7 @@ export async function queryByKey(store: ThreadedStore, query: KeyQuery): Promise
       const record = await store.readRecord(offset)
       if (record === undefined) continue
       readRecord(record, 0, record.length, view, { checkCrc: false })
-      const message = messageOf(record, view)
+      const message = withKeys(messageOf(record, view))
       if (matches(message, query)) found.push(message)
     }
     if (physicalOffsets.length < count) break
@@ -73,9 +72,9 @@ export async function queryByKey(store: ThreadedStore, query: KeyQuery): Promise
   return found.sort((left, right) => left.physicalOffset - right.physicalOffset)
 }
 
-function matches(message: StoredMessage, { topic, key, fromMs, toMs }: KeyQuery): boolean {
+function matches(message: KeyedMessage, { topic, key, fromMs, toMs }: KeyQuery): boolean {
   const { properties, storeTimestampMs } = message
   if (message.topic !== topic || storeTimestampMs < fromMs || storeTimestampMs > toMs) return false
   const isUniqueKey = properties.get(PropertyName.UNIQ_CLIENT_MESSAGE_ID_KEYIDX) === key
-  return isUniqueKey || keysIn(properties).includes(key)
+  return isUniqueKey || message.keys.includes(key)
 }

@@ -9,13 +9,18 @@ import type { LinearMemory } from '../../engine/simd/linear-memory.ts'
 import { streamOfRecord } from '../../engine/stream/stream-names.ts'
 import { POSITIONS_TOPIC } from '../retention/kept-positions.ts'
 import { isRecord, isTopic, isWhole, QUEUE_ID_MAX, shown } from './arguments.ts'
-import { misspeltCondition, misspeltField } from './misspelt-fields.ts'
+import {
+  misspeltCondition,
+  misspeltField,
+  warnOfClientFields,
+  warnOfIgnored,
+} from './misspelt-fields.ts'
 import { illegal, PropertyWriter } from './property-writer.ts'
 
 /** The optional parts of a message. */
 export interface MessageFields {
-  /** A query finds the message by each of its keys. A key is not empty and has no space. */
-  readonly keys?: readonly string[] | undefined
+  /** One key, or several, by which a query finds the message. A key has no space. */
+  readonly keys?: string | readonly string[] | undefined
   /** One tag, or none. */
   readonly tags?: string | undefined
   /** A 32-bit number for the application's own use. It is read back as signed. @default 0 */
@@ -31,8 +36,9 @@ export interface MessageFields {
 
 /**
  * A message to append to a {@link LogStore}. Other members are ignored. One that looks misspelt,
- * such as `tag`, causes the process warning `STORE_FIELD_IGNORED`. A misspelt condition, such as
- * `expectedRevision`, is rejected with `STORE_MESSAGE_ILLEGAL`.
+ * such as `tag`, or that only the client has, such as `delayMs`, causes the process warning
+ * `STORE_FIELD_IGNORED`. A misspelt condition, such as `expectedRevision`,
+ * is rejected with `STORE_MESSAGE_ILLEGAL`.
  */
 export interface LogInput extends MessageFields {
   /** At most 127 bytes of UTF-8, without a slash. `rmq_sys_agena_positions` is reserved. */
@@ -48,6 +54,7 @@ export interface LogInput extends MessageFields {
 /** A {@link LogInput} with the types that are appended fastest. */
 export interface LogMessage extends LogInput {
   readonly body: Uint8Array
+  readonly keys?: readonly string[] | undefined
   readonly properties?: ReadonlyMap<string, string> | undefined
 }
 
@@ -114,6 +121,7 @@ export class MessageEncoder {
     if (typeof message !== 'object' || message === null) {
       throw illegal(`a message must be an object, not ${shown(message)}`)
     }
+    warnOfClientFields(message)
     const misspelt = misspeltField(message)
     if (misspelt !== undefined) this.#report(message, misspelt)
     const { topic, queueId = 0, flag = 0, body } = message
@@ -148,8 +156,7 @@ export class MessageEncoder {
     if (condition !== undefined) throw illegal(`${condition} is no condition: use expectedOffset`)
     if (this.#reported.has(misspelt)) return
     this.#reported.add(misspelt)
-    const warning = `the store ignores the message field ${misspelt}`
-    process.emitWarning(warning, { code: 'STORE_FIELD_IGNORED' })
+    warnOfIgnored(misspelt)
   }
 
   #addTopic(topic: string): Buffer {
@@ -166,7 +173,9 @@ export class MessageEncoder {
   /** @returns their length */
   #writeProperties({ topic, keys, tags, properties, stream }: LogInput): number {
     if (tags !== undefined && typeof tags !== 'string') throw illegal('tags must be one text')
-    if (keys !== undefined && !Array.isArray(keys)) throw illegal('keys must be a list of texts')
+    if (keys !== undefined && !Array.isArray(keys) && typeof keys !== 'string') {
+      throw illegal('keys must be a text or a list of texts')
+    }
     const hasKeys = keys !== undefined && keys.length > 0
     const writer = this.#properties
     writer.end = 0
@@ -178,7 +187,7 @@ export class MessageEncoder {
       // Unlike a loop, `forEach` creates no array for each entry.
       map.forEach(this.#addProperty)
     }
-    if (hasKeys) writer.addKeys(keys)
+    if (hasKeys) writer.addKeys(typeof keys === 'string' ? [keys] : keys)
     if (tags !== undefined) writer.addTags(tags)
     return writer.end
   }

@@ -1,8 +1,9 @@
 import type { Writable } from 'node:stream'
-import { checkOptions, checkQueue, type QueueName } from './arguments.ts'
+import { checkOptions, checkQueue, type QueueName, type StreamName } from './arguments.ts'
 import type { AppendResult } from './log-appender.ts'
 import type { LogInput, MessageFields } from './log-message.ts'
 import type { LogRecord } from './log-record.ts'
+import type { LogRange } from './log-source.ts'
 import type { Scan } from './scan.ts'
 import { RANGE_OPTIONS, type ScanOptions, type ScanRange } from './scan-options.ts'
 import { TRIM_RANGE_OPTIONS, type TrimOptions, type TrimRange } from './trim.ts'
@@ -12,6 +13,7 @@ import {
   checkCodec,
   checkFields,
   encode,
+  entryAt,
   LazyEntry,
   NO_FIELDS,
   writableOf,
@@ -41,10 +43,16 @@ export interface ReadableLogQueue<T> {
   readonly queueId: number
   /** Iterates over the queue's values. */
   scan(range?: ScanRange): Scan<QueueEntry<T>>
+  /** The entry at an offset; undefined when it is deleted, or not appended yet. */
+  get(offset: number): Promise<QueueEntry<T> | undefined>
+  /** The offsets of the queue. As with their own `range`, a reader has a promise, a store none. */
+  range(): LogRange | Promise<LogRange>
 }
 
 /** One queue of a store, with values instead of bodies. */
 export interface LogQueue<T> extends ReadableLogQueue<T> {
+  /** The offsets of the queue. */
+  range(): LogRange
   /** Appends a value, like the store's `append`. */
   append(value: T, fields?: MessageFields): Promise<AppendResult>
   /**
@@ -69,7 +77,13 @@ export interface LogQueue<T> extends ReadableLogQueue<T> {
 /** Scans with a conversion of each page. */
 export type Scanner = <T>(options: ScanOptions, convert: (page: LogRecord[]) => T[]) => Scan<T>
 
-export interface QueueWriter {
+/** The reading calls of a store or reader, which all its handles share. */
+export interface HandleOwner<Range> {
+  readonly scanner: Scanner
+  readonly range: (name: string | StreamName, queueId?: number) => Range
+}
+
+export interface QueueWriter extends HandleOwner<LogRange> {
   append(message: LogInput): Promise<AppendResult>
   write(message: LogInput): boolean
   drained(): Promise<void>
@@ -78,23 +92,23 @@ export interface QueueWriter {
 }
 
 /** @throws {StoreError} `STORE_ARGUMENT_INVALID` */
-export function readableQueue<T>(
+export function readableQueue<T, Range>(
   topic: string,
   options: QueueOptions<T>,
-  scanner: Scanner,
-): ReadableLogQueue<T> {
+  owner: HandleOwner<Range>,
+): Omit<ReadableLogQueue<T>, 'range'> & { range(): Range } {
   const { codec, name } = checkQueueOptions(topic, options)
   const convert = (page: LogRecord[]) => page.map((record) => new LazyQueueEntry(record, codec))
   const scan = (range: ScanRange = {}) =>
-    scanner({ ...checkOptions(range, RANGE_OPTIONS), ...name }, convert)
-  return { ...name, scan }
+    owner.scanner({ ...checkOptions(range, RANGE_OPTIONS), ...name }, convert)
+  const get = (offset: number) => entryAt({ scan }, offset)
+  return { ...name, scan, get, range: () => owner.range(topic, name.queueId) }
 }
 
 /** @throws {StoreError} `STORE_ARGUMENT_INVALID` */
 export function writableQueue<T>(
   topic: string,
   options: QueueOptions<T>,
-  scanner: Scanner,
   writer: QueueWriter,
 ): LogQueue<T> {
   const { codec, name } = checkQueueOptions(topic, options)
@@ -106,7 +120,7 @@ export function writableQueue<T>(
   }
   const write = (value: T, fields?: MessageFields) => writer.write(message(value, fields))
   return {
-    ...readableQueue(topic, options, scanner),
+    ...readableQueue(topic, options, writer),
     message,
     write,
     append: async (value, fields) => writer.append(message(value, fields)),

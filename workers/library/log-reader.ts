@@ -11,6 +11,7 @@ import { isTruncating, unfinishedTruncation } from '../../engine/store/log-trunc
 import type { StoreOptions } from '../../engine/store/store-options.ts'
 import { checkOptions, checkPath, checkQueue, type StreamName } from './arguments.ts'
 import {
+  type HandleOwner,
   type QueueOptions,
   type ReadableLogQueue,
   readableQueue,
@@ -54,7 +55,7 @@ export class LogReader extends Lifecycle {
 
   /** Like the store's `queue`, for reading. */
   queue<T = unknown>(topic: string, options: QueueOptions<T> = {}): ReadableLogQueue<T> {
-    return readableQueue(topic, options, this.#scanner)
+    return readableQueue(topic, options, this.#handleOwner)
   }
 
   /** Like the store's `range`. */
@@ -69,7 +70,7 @@ export class LogReader extends Lifecycle {
     name: string,
     options: StreamOptions<T> = {},
   ): ReadableLogStream<T> {
-    return new ReadableStreamHandle(topic, name, options, this.#scanner)
+    return new ReadableStreamHandle(topic, name, options, this.#handleOwner)
   }
 
   /** Like the store's `streams`. */
@@ -113,6 +114,11 @@ export class LogReader extends Lifecycle {
     if (this.status !== 'open') throw closedError()
     const plan = planScan(options, true)
     return new PagedScan((stop) => this.#pages(plan, stop), convert, plan.signal)
+  }
+
+  readonly #handleOwner: HandleOwner<Promise<LogRange>> = {
+    scanner: this.#scanner,
+    range: (name, queueId) => this.range(name, queueId),
   }
 
   /** After a truncation, a page may continue the old records with new ones. */

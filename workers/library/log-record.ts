@@ -17,16 +17,21 @@ import {
 } from '../../engine/format/stored-message.ts'
 import { streamOfRecord } from '../../engine/stream/stream-names.ts'
 
-/**
- * A message that a scan returns. Most fields are getters that decode on demand, so the spread
- * syntax does not copy them, but `append({ ...record, body })` still finds them. Its body
- * belongs to the caller, but shares memory with its page.
- */
-export interface LogRecord extends StoredMessage {
+/** A message that `read`, `messages` or `query` returns, as a plain object. */
+export interface KeyedMessage extends StoredMessage {
   /** Empty without keys. */
   readonly keys: readonly string[]
   /** Undefined without a tag. */
   readonly tags: string | undefined
+}
+
+/**
+ * A message that a scan returns. A spread or `structuredClone` copies its topic, queue id, offsets
+ * in queue and log, store time and body. The other fields are getters that decode on demand, but
+ * JSON, `console.log` and `append({ ...record, body })` have them too. Its body belongs to the
+ * caller, but shares memory with its page.
+ */
+export interface LogRecord extends KeyedMessage {
   /** The name of its stream; undefined when it is in none. */
   readonly stream: string | undefined
   /** Position in its stream, counted from 0; undefined when it is in none. */
@@ -39,6 +44,9 @@ const STRUCTURE = { checkCrc: false }
 const NAME_END = String.fromCharCode(NAME_VALUE_SEPARATOR)
 const VALUE_END = String.fromCharCode(PROPERTY_SEPARATOR)
 const scratch = createRecordView()
+const BufferView: new (memory: ArrayBufferLike, at: number, lengthBytes: number) => Buffer =
+  Reflect.get(Buffer, Symbol.species)
+let latest: { bytes: Buffer; memory: ArrayBufferLike; at: number } | undefined
 
 type NamedStream = NonNullable<ReturnType<typeof streamOfRecord>>
 
@@ -48,16 +56,14 @@ export class LazyRecord implements LogRecord {
   readonly queueOffset: number
   readonly physicalOffset: number
   readonly storeTimestampMs: number
+  readonly body: Buffer
   /** @internal */
   readonly [ORIGIN]: LazyRecord = this
   readonly #bytes: Buffer
   readonly #start: number
-  readonly #bodyStart: number
-  readonly #bodyEnd: number
   /** Set when it was read from a stream, and otherwise with the properties. */
   #stream: string | undefined
   #streamOffset: number | undefined
-  #body: Buffer | undefined
   #properties: Map<string, string> | undefined
   #message: StoredMessage | undefined
 
@@ -70,13 +76,7 @@ export class LazyRecord implements LogRecord {
     this.storeTimestampMs = view.storeTimestampMs
     this.#bytes = bytes
     this.#start = view.start
-    this.#bodyStart = view.bodyStart
-    this.#bodyEnd = view.bodyEnd
-  }
-
-  get body(): Buffer {
-    this.#body ??= this.#bytes.subarray(this.#bodyStart, this.#bodyEnd)
-    return this.#body
+    this.body = bodyOf(bytes, view)
   }
 
   get totalBytes(): number {
@@ -158,12 +158,11 @@ export class LazyRecord implements LogRecord {
   }
 
   toJSON(): object {
-    const { keys, tags } = this
-    return { ...this.toMessage(), keys, tags, properties: Object.fromEntries(this.properties) }
+    return { ...withKeys(this.toMessage()), properties: Object.fromEntries(this.properties) }
   }
 
   [inspect.custom](): object {
-    return { ...this.toMessage(), keys: this.keys, tags: this.tags }
+    return withKeys(this.toMessage())
   }
 
   #readProperties(): Map<string, string> {
@@ -189,19 +188,32 @@ export class LazyRecord implements LogRecord {
   }
 }
 
+/** It takes half the time of `subarray`, which asks the page for its memory each time. */
+function bodyOf(bytes: Buffer, { bodyStart, bodyEnd }: RecordView): Buffer {
+  if (latest?.bytes !== bytes) latest = { bytes, memory: bytes.buffer, at: bytes.byteOffset }
+  return new BufferView(latest.memory, latest.at + bodyStart, bodyEnd - bodyStart)
+}
+
 /** Adds the getters' values to a `{ ...record }`, unless it replaces them. */
 export function withRecordFields<Fields>(given: Fields): Fields {
   const record = (given as Partial<LazyRecord> | undefined)?.[ORIGIN]
   if (record === undefined || record === given) return given
-  const { body, flag, keys, tags, stream } = record
+  const { flag, keys, tags, stream } = record
   // Otherwise the copy could not remove its keys or its tag.
   const properties = new Map(record.properties)
   properties.delete(PropertyName.KEYS)
   properties.delete(PropertyName.TAGS)
-  return { body, flag, keys, tags, stream, properties, ...given }
+  return { flag, keys, tags, stream, properties, ...given }
 }
 
-export function keysIn(properties: ReadonlyMap<string, string>): string[] {
+/** Adds the fields for keys and tag to a message. */
+export function withKeys(message: StoredMessage): KeyedMessage {
+  const { properties } = message
+  const tags = properties.get(PropertyName.TAGS)
+  return Object.assign(message, { keys: keysIn(properties), tags })
+}
+
+function keysIn(properties: ReadonlyMap<string, string>): string[] {
   const keys = properties.get(PropertyName.KEYS)?.split(KEY_SEPARATOR) ?? []
   return keys.filter((key) => key !== '')
 }

@@ -6,7 +6,6 @@ import { LimitedLogger } from '../../engine/base/limited-logger.ts'
 import { type Logger, silentLogger } from '../../engine/base/logger.ts'
 import { isError } from '../../engine/base/realms.ts'
 import { withStoreCode } from '../../engine/file/system-failure.ts'
-import type { StoredMessage } from '../../engine/format/stored-message.ts'
 import { backUpStore } from '../backup/backup.ts'
 import { Positions } from '../retention/kept-positions.ts'
 import type { ThreadedStore } from '../store/threaded-store.ts'
@@ -27,7 +26,7 @@ import { checkQuery, type QueryRange, queryByKey } from './key-query.ts'
 import { type AppendResult, LogAppender } from './log-appender.ts'
 import type { LogInput } from './log-message.ts'
 import { type LogQueue, type QueueOptions, type Scanner, writableQueue } from './log-queue.ts'
-import type { LazyRecord, LogRecord } from './log-record.ts'
+import { type KeyedMessage, type LazyRecord, type LogRecord, withKeys } from './log-record.ts'
 import type { LogRange, QueueRange, StreamRange } from './log-source.ts'
 import { type LogStream, StreamHandle, type StreamOptions, type StreamOwner } from './log-stream.ts'
 import { type LogStoreOptions, markAsLibraryStore, openEngine } from './open-engine.ts'
@@ -38,7 +37,14 @@ import { PagedScan, type Scan } from './scan.ts'
 import { checkRangeTarget, planScan, type ScanOptions } from './scan-options.ts'
 import { closedError, type Pages, scanAtOnce, scanPages } from './scan-pages.ts'
 import { StoreSource } from './store-source.ts'
-import { type RemovalParts, type TrimOptions, trim, withoutReleases } from './trim.ts'
+import {
+  findHolders,
+  type LogHolder,
+  type RemovalParts,
+  type TrimOptions,
+  trim,
+  withoutReleases,
+} from './trim.ts'
 import { type TruncateOptions, truncate } from './truncation.ts'
 import { Truncations, TruncationWatch } from './truncation-watch.ts'
 import { keepWaitingMessages } from './waiting-messages.ts'
@@ -208,9 +214,8 @@ export class LogStore extends BackgroundLifecycle {
 
   /** One queue, with values instead of bodies. */
   queue<T = unknown>(topic: string, options: QueueOptions<T> = {}): LogQueue<T> {
-    const { append, write, drained } = this.#streamOwner
     const removal = { trim: this.trim.bind(this), truncate: this.truncate.bind(this) }
-    return writableQueue(topic, options, this.#scanner, { append, write, drained, ...removal })
+    return writableQueue(topic, options, { ...this.#streamOwner, ...removal })
   }
 
   /**
@@ -242,7 +247,7 @@ export class LogStore extends BackgroundLifecycle {
    * and returns plain objects.
    * @throws `STORE_OFFSET_AHEAD`; why the store is read-only, after all existing messages
    */
-  messages(topic: string, queueId: number, fromOffset = 0): AsyncGenerator<StoredMessage> {
+  messages(topic: string, queueId: number, fromOffset = 0): AsyncGenerator<KeyedMessage> {
     const source = this.#source
     async function* open(stop: AbortSignal): Pages {
       if (!Number.isSafeInteger(fromOffset)) throw invalid('offset', fromOffset, 'a whole number')
@@ -251,7 +256,7 @@ export class LogStore extends BackgroundLifecycle {
     }
     const range = { from: fromOffset, to: undefined, reverse: false, signal: undefined }
     const watch = new TruncationWatch(this.#truncations, { queue: { topic, queueId }, ...range })
-    return new PagedScan(open, (page) => page.map((record) => record.toMessage()), watch)
+    return new PagedScan(open, (page) => page.map((one) => withKeys(one.toMessage())), watch)
   }
 
   /**
@@ -259,8 +264,8 @@ export class LogStore extends BackgroundLifecycle {
    * @throws `STORE_OPTION_INVALID` with `index: false`; `STORE_IO_FAILED`; `STORE_DISK_FULL` while
    * the index cannot be built
    */
-  query(topic: string, key: string, range: QueryRange = {}): Promise<StoredMessage[]> {
-    const find = async (): Promise<StoredMessage[]> => {
+  query(topic: string, key: string, range: QueryRange = {}): Promise<KeyedMessage[]> {
+    const find = async (): Promise<KeyedMessage[]> => {
       const query = checkQuery(topic, key, range)
       const { maxOffset } = await this.#source.readable({ queue: undefined, durable: false })
       await this.#store.progress.whenBuiltSoon(maxOffset)
@@ -274,7 +279,7 @@ export class LogStore extends BackgroundLifecycle {
    * a physical offset. With a topic it releases the queue's messages before a queue offset, and
    * deletes the segments before the first message of any queue that is not released. Resolves with
    * the offset at which the log or the queue starts then. If another queue keeps released segments,
-   * a warning to the store's `logger` names it.
+   * `holders` names it, and so does a warning to the store's `logger`.
    * @throws `STORE_OFFSET_AHEAD` beyond the end of the queue; `STORE_SEGMENT_NEEDED` at a segment
    * in which a broker's message may still wait
    */
@@ -283,6 +288,15 @@ export class LogStore extends BackgroundLifecycle {
       this.#assertOpen()
       return this.#trims.run(() => trim(this.#parts, options))
     })
+  }
+
+  /**
+   * The queues with messages that no `trim` has released, oldest first. The first one keeps the
+   * trims of all other queues from deleting its segment and the later ones.
+   * @throws `STORE_IO_FAILED`; `STORE_DISK_FULL` while the queues cannot be built
+   */
+  holders(): Promise<LogHolder[]> {
+    return this.#reads.run(() => this.hold.during(() => findHolders(this.#parts)))
   }
 
   /**
@@ -380,6 +394,7 @@ export class LogStore extends BackgroundLifecycle {
 
   readonly #streamOwner: StreamOwner = {
     scanner: this.#scanner,
+    range: (name, queueId) => this.range(name, queueId),
     append: (message) => this.append(message),
     drained: () => this.drained(),
     write: (message) => {

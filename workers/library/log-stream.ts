@@ -4,8 +4,9 @@ import { toError } from '../../engine/base/realms.ts'
 import { checkOptions, checkStream } from './arguments.ts'
 import type { AppendResult } from './log-appender.ts'
 import type { LogInput, MessageFields } from './log-message.ts'
-import type { Scanner } from './log-queue.ts'
+import type { HandleOwner } from './log-queue.ts'
 import type { LogRecord } from './log-record.ts'
+import type { LogRange } from './log-source.ts'
 import type { Scan } from './scan.ts'
 import { RANGE_OPTIONS, type ScanRange } from './scan-options.ts'
 import {
@@ -13,6 +14,7 @@ import {
   checkCodec,
   checkFields,
   encode,
+  entryAt,
   LazyEntry,
   NO_FIELDS,
   writableOf,
@@ -45,10 +47,16 @@ export interface ReadableLogStream<T> {
   readonly stream: string
   /** Iterates over the stream's values. */
   scan(range?: ScanRange): Scan<StreamEntry<T>>
+  /** The entry at an offset; undefined when it is deleted, or not appended yet. */
+  get(offset: number): Promise<StreamEntry<T> | undefined>
+  /** The offsets of the stream. As with their own `range`, a reader has a promise, a store none. */
+  range(): LogRange | Promise<LogRange>
 }
 
 /** One stream of a store, with values instead of bodies. The store does not keep its handles. */
 export interface LogStream<T> extends ReadableLogStream<T> {
+  /** The offsets of the stream. */
+  range(): LogRange
   /** Appends a value, like the store's `append`. With `expectedOffset`, only at that offset. */
   append(value: T, fields?: MessageFields): Promise<StreamAppendResult>
   /** Like `write` of a typed queue. */
@@ -60,8 +68,7 @@ export interface LogStream<T> extends ReadableLogStream<T> {
 }
 
 /** The calls of a store that all its handles share. */
-export interface StreamOwner {
-  readonly scanner: Scanner
+export interface StreamOwner extends HandleOwner<LogRange> {
   readonly append: (message: LogInput) => Promise<AppendResult>
   readonly write: (message: LogInput) => boolean
   readonly drained: () => Promise<void>
@@ -69,34 +76,46 @@ export interface StreamOwner {
 
 const STREAM_OPTIONS = ['codec'] as const
 
-export class ReadableStreamHandle<T> implements ReadableLogStream<T> {
+export class ReadableStreamHandle<T, Range extends LogRange | Promise<LogRange>>
+  implements ReadableLogStream<T>
+{
   readonly topic: string
   readonly stream: string
   protected readonly codec: Codec<T>
-  readonly #scanner: Scanner
+  readonly #owner: HandleOwner<Range>
 
   /** @throws {StoreError} `STORE_ARGUMENT_INVALID` */
-  constructor(topic: string, stream: string, options: StreamOptions<T>, scanner: Scanner) {
+  constructor(topic: string, stream: string, options: StreamOptions<T>, owner: HandleOwner<Range>) {
     checkStream(topic, stream)
     this.topic = topic
     this.stream = stream
     this.codec = checkCodec(checkOptions(options, STREAM_OPTIONS).codec)
-    this.#scanner = scanner
+    this.#owner = owner
   }
 
   scan(range: ScanRange = {}): Scan<StreamEntry<T>> {
     const { topic, stream, codec } = this
     const options = { topic, stream, ...checkOptions(range, RANGE_OPTIONS) }
-    return this.#scanner(options, (page) => page.map((one) => new LazyStreamEntry(one, codec)))
+    return this.#owner.scanner(options, (page) =>
+      page.map((one) => new LazyStreamEntry(one, codec)),
+    )
+  }
+
+  get(offset: number): Promise<StreamEntry<T> | undefined> {
+    return entryAt(this, offset)
+  }
+
+  range(): Range {
+    return this.#owner.range(this)
   }
 }
 
-export class StreamHandle<T> extends ReadableStreamHandle<T> implements LogStream<T> {
+export class StreamHandle<T> extends ReadableStreamHandle<T, LogRange> implements LogStream<T> {
   readonly #writer: StreamOwner
 
   /** @throws {StoreError} `STORE_ARGUMENT_INVALID` */
   constructor(topic: string, stream: string, options: StreamOptions<T>, store: StreamOwner) {
-    super(topic, stream, options, store.scanner)
+    super(topic, stream, options, store)
     this.#writer = store
   }
 

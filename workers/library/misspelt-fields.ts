@@ -1,6 +1,6 @@
 /**
- * Finds fields that were probably meant as one of a message. Other fields are no mistake: programs
- * pass on records that they have read, and objects of their own.
+ * Finds fields that were probably meant as one of a message, or that only the client has. Other
+ * fields are no mistake: programs pass on records that they have read, and objects of their own.
  */
 import { closestName } from '../../engine/base/closest-name.ts'
 
@@ -23,6 +23,15 @@ const SHORT_FORMS = new Map([
   ['props', 'properties'],
   ['property', 'properties'],
 ])
+const CLIENT_FIELDS = [
+  'delayMs',
+  'delayLevel',
+  'deliverAt',
+  'priority',
+  'liteTopic',
+  'waitForStore',
+  'shardingKey',
+] as const
 /** As other event stores call it. */
 const CONDITION =
   /^expect$|^expect(ed)?_?(stream|queue|last)?_?(offset|version|revision|sequence)$/i
@@ -31,6 +40,26 @@ const NAMES_MAX = 1_000
 
 /** The field that each other name is like; undefined for none. */
 const meanings = new Map<string, string | undefined>()
+const unreported = new Set(CLIENT_FIELDS)
+
+/** Warns once per process of each field of the client's messages, which only a broker acts on. */
+export function warnOfClientFields(given: object): void {
+  const fields: Partial<Record<(typeof CLIENT_FIELDS)[number], unknown>> = given
+  // Spelt out, because this runs for every message.
+  const { delayMs, delayLevel, deliverAt, priority, liteTopic, waitForStore, shardingKey } = fields
+  const any = delayMs ?? delayLevel ?? deliverAt ?? priority ?? liteTopic ?? waitForStore
+  if ((any ?? shardingKey) === undefined) return
+  for (const name of unreported) {
+    if (fields[name] === undefined) continue
+    unreported.delete(name)
+    warnOfIgnored(`${name}: it takes effect only when a client sends to a broker`)
+  }
+}
+
+export function warnOfIgnored(field: string): void {
+  const warning = `the store ignores the message field ${field}`
+  process.emitWarning(warning, { code: 'STORE_FIELD_IGNORED' })
+}
 
 /** Describes the first misspelt field of an object; undefined when it has none. */
 export function misspeltField(given: object): string | undefined {

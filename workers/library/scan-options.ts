@@ -1,5 +1,6 @@
 import { isDate } from 'node:util/types'
 import {
+  checkCount,
   checkFlag,
   checkOptions,
   checkQueue,
@@ -25,6 +26,8 @@ export interface ScanRange {
    * `reverse`: after it). @default at the end
    */
   readonly to?: number | Date | undefined
+  /** The scan ends after this many records, also one that follows. @default no limit */
+  readonly limit?: number | undefined
   /** Reads from newer to older records. @default false */
   readonly reverse?: boolean | undefined
   /** Waits for new records at the end, until the store closes. @default false */
@@ -52,6 +55,7 @@ export interface ScanOptions extends ScanRange {
 export interface ScanPlan extends ScanTarget {
   readonly from: number | 'first' | 'last' | Date
   readonly to: number | Date | undefined
+  readonly limit: number
   readonly reverse: boolean
   readonly follow: boolean
   readonly signal: AbortSignal | undefined
@@ -59,12 +63,20 @@ export interface ScanPlan extends ScanTarget {
   readonly skipsGone: boolean
 }
 
-export const RANGE_OPTIONS = ['from', 'to', 'reverse', 'follow', 'durable', 'signal'] as const
+export const RANGE_OPTIONS = [
+  'from',
+  'to',
+  'limit',
+  'reverse',
+  'follow',
+  'durable',
+  'signal',
+] as const
 const SCAN_OPTIONS = ['topic', 'queueId', 'stream', ...RANGE_OPTIONS] as const
 
 /** @throws {StoreError} `STORE_ARGUMENT_INVALID` */
 export function planScan(options: ScanOptions, isDurableByDefault: boolean): ScanPlan {
-  const { topic, queueId, stream, to } = checkOptions(options, SCAN_OPTIONS)
+  const { topic, queueId, stream, to, limit } = checkOptions(options, SCAN_OPTIONS)
   const reverse = checkFlag('reverse', options.reverse) ?? false
   const follow = checkFlag('follow', options.follow) ?? false
   const { from = reverse ? 'last' : 'first' } = options
@@ -79,6 +91,7 @@ export function planScan(options: ScanOptions, isDurableByDefault: boolean): Sca
     stream: stream === undefined ? undefined : checkStream(topic, stream, queueId),
     from,
     to,
+    limit: limit === undefined ? Number.POSITIVE_INFINITY : checkCount('limit', limit),
     reverse,
     follow,
     durable: checkFlag('durable', options.durable) ?? isDurableByDefault,

@@ -39,7 +39,7 @@ export async function* scanPages(
  * and every error, is left to {@link scanPages}.
  */
 export function scanAtOnce(streams: StreamsAtHand, plan: ScanPlan): LazyRecord[] | undefined {
-  const { stream, from, to, reverse, follow, durable } = plan
+  const { stream, from, to, limit, reverse, follow, durable } = plan
   if (stream === undefined || follow || typeof from === 'object' || typeof to === 'object') {
     return undefined
   }
@@ -51,7 +51,9 @@ export function scanAtOnce(streams: StreamsAtHand, plan: ScanPlan): LazyRecord[]
   const low = reverse ? (to ?? minOffset - 1) + 1 : first
   const high = Math.min(reverse ? first + 1 : (to ?? maxOffset), maxOffset)
   if (Math.min(low, first) < minOffset || low > maxOffset) return undefined
-  const records = low < high ? streams.readNow(range, low, high, durable) : []
+  const count = Math.min(high - low, limit)
+  const start = reverse ? high - count : low
+  const records = count > 0 ? streams.readNow(range, start, start + count, durable) : []
   return reverse ? records?.reverse() : records
 }
 
@@ -65,10 +67,13 @@ class Cursor {
   readonly #sequence: RecordSequence
   /** The part to read. Only following moves its end, and retention its start. */
   #range: LogRange = { minOffset: 0, maxOffset: 0 }
+  /** The number of records that the limit still allows. */
+  #leftCount: number
 
   constructor(source: LogSource, plan: ScanPlan) {
     this.#source = source
     this.#plan = plan
+    this.#leftCount = plan.limit
     this.#sequence = sequenceOf(source, plan)
   }
 
@@ -79,14 +84,17 @@ class Cursor {
     const toMs = typeof to === 'object' ? to.getTime() : Number.POSITIVE_INFINITY
     /** Until the first record, a scan without an offset begins wherever the data does. */
     let maySkip = skipsGone || typeof from !== 'number'
-    for (let offset = await this.#start(); offset < toOffset && !stop.aborted; ) {
+    for (let offset = await this.#start(); offset < toOffset && this.#leftCount > 0; ) {
+      if (stop.aborted) return
       if (offset < this.#range.minOffset && !maySkip) throw this.#gone(offset)
       offset = Math.max(offset, this.#range.minOffset)
       if (offset >= this.#range.maxOffset) {
         if (await this.#follow(offset, toMs, stop)) continue
         return
       }
-      const page = await this.#read((range) => this.#sequence.after(offset, this.#upTo(range)))
+      const page = await this.#read((range) =>
+        this.#sequence.after(offset, this.#upTo(range, offset)),
+      )
       if (page === undefined) continue
       offset = page.nextOffset
       let { records } = page
@@ -98,7 +106,7 @@ class Cursor {
       // A scan that follows may begin at a time that is still ahead.
       if (fromMs > 0 && maySkip) records = dropBefore(records, fromMs)
       if (records.length > 0) maySkip = skipsGone
-      yield records
+      yield this.#take(records)
     }
   }
 
@@ -108,8 +116,8 @@ class Cursor {
     /** Undefined once it is turned into `toOffset`. */
     let toMs = typeof to === 'object' ? to.getTime() : undefined
     let end = await this.#end()
-    while (end > Math.max(toOffset + 1, this.#range.minOffset)) {
-      const page = await this.#read((range) => this.#sequence.before(end, range))
+    while (this.#leftCount > 0 && end > Math.max(toOffset + 1, this.#range.minOffset)) {
+      const page = await this.#read((range) => this.#sequence.before(end, this.#downTo(range, end)))
       if (page === undefined) continue
       end = page.nextOffset
       const records = page.records.reverse()
@@ -121,8 +129,10 @@ class Cursor {
           toMs = undefined
         }
       }
-      yield end > toOffset ? records : records.filter((one) => this.#offsetOf(one) > toOffset)
+      const isWanted = (one: LazyRecord): boolean => this.#offsetOf(one) > toOffset
+      yield this.#take(end > toOffset ? records : records.filter(isWanted))
     }
+    if (this.#leftCount === 0) return
     const { minOffset } = this.#range
     if (typeof from === 'number' && from < minOffset && from > toOffset) throw this.#gone(from)
     if (typeof to === 'number' && end > to + 1) throw this.#gone(end - 1)
@@ -216,11 +226,25 @@ class Cursor {
     return this.#sequence.offsetOf(record)
   }
 
+  #take(records: LazyRecord[]): LazyRecord[] {
+    const taken = records.length > this.#leftCount ? records.slice(0, this.#leftCount) : records
+    this.#leftCount -= taken.length
+    return taken
+  }
+
   /** Reads no more of a queue than is wanted. An offset of the log may lie within a record. */
-  #upTo(range: LogRange): LogRange {
+  #upTo(range: LogRange, offset: number): LogRange {
     const { queue, stream, to } = this.#plan
-    const isCut = (queue ?? stream) !== undefined && typeof to === 'number' && to < range.maxOffset
-    return isCut ? { ...range, maxOffset: to } : range
+    if ((queue ?? stream) === undefined) return range
+    const end = Math.min(range.maxOffset, offset + this.#leftCount)
+    return { ...range, maxOffset: typeof to === 'number' ? Math.min(to, end) : end }
+  }
+
+  /** The same for a scan backward. */
+  #downTo(range: LogRange, end: number): LogRange {
+    const { queue, stream } = this.#plan
+    if ((queue ?? stream) === undefined) return range
+    return { ...range, minOffset: Math.max(range.minOffset, end - this.#leftCount) }
   }
 
   /** @returns undefined when retention has deleted files meanwhile, and the range has changed */

@@ -48,6 +48,16 @@ export interface TrimOptions extends TrimRange {
   readonly queueId?: number | undefined
 }
 
+/** A queue with messages that no `trim` has released. */
+export interface LogHolder {
+  readonly topic: string
+  readonly queueId: number
+  /** Of the oldest such message. */
+  readonly physicalOffset: number
+  /** The number of full segments from that message on, which no trim of another queue deletes. */
+  readonly segmentCount: number
+}
+
 /** The parts of an open store that remove records. */
 export interface RemovalParts {
   readonly store: ThreadedStore
@@ -79,6 +89,25 @@ export async function trim(parts: RemovalParts, options: TrimOptions): Promise<n
   await store.progress.whenFlushed(store.log.writtenOffset)
   await deleteBefore(store, offset)
   return store.reads.startOffset
+}
+
+/** See `LogStore.holders`. */
+export async function findHolders({
+  store,
+  source,
+  positions,
+}: RemovalParts): Promise<LogHolder[]> {
+  const { maxOffset } = await source.readable({ queue: undefined, durable: false })
+  await store.progress.whenBuiltSoon(maxOffset)
+  const { last, segmentBytes } = store.log.segments
+  const holderOf = (queue: QueueName): LogHolder => {
+    const physicalOffset = firstKeptOf(store, queue, positions.get(nameOf(queue)) ?? 0)
+    const segmentCount = Math.max(0, Math.ceil((last!.startOffset - physicalOffset) / segmentBytes))
+    return { ...queue, physicalOffset, segmentCount }
+  }
+  return readOrExplain(() => source.queueNames().map(holderOf))
+    .filter(({ physicalOffset }) => Number.isFinite(physicalOffset))
+    .sort((left, right) => left.physicalOffset - right.physicalOffset)
 }
 
 /** The changes that keep a trim from releasing records that are written after a truncation. */
@@ -194,16 +223,12 @@ function oldestKept(
   builtOffset: number,
 ): { readonly offset: number; readonly holder: QueueName | undefined } {
   const { segmentBytes } = store.log.segments
-  const { startOffset, unitsOffset, history } = store.reads
+  const { startOffset } = store.reads
   const releasedOf = (queue: QueueName): number => {
     const name = nameOf(queue)
     return Math.max(positions.get(name) ?? 0, name === nameOf(own.queue) ? own.released : 0)
   }
-  const firstKept = (queue: QueueName): number => {
-    const offset = Math.max(startOffset, releasedOf(queue))
-    const inHistory = history?.firstRecordFrom(queue, offset) ?? unitsOffset
-    return inHistory < unitsOffset ? inHistory : firstRecordFrom(store, queue, offset)
-  }
+  const firstKept = (queue: QueueName): number => firstKeptOf(store, queue, releasedOf(queue))
   let oldest = Math.min(builtOffset, firstKept(own.queue))
   let holder: QueueName | undefined
   const isFutile = (): boolean => oldest < startOffset + segmentBytes
@@ -215,6 +240,14 @@ function oldestKept(
   }
   const keepsReleased = alignDown(oldest, segmentBytes) < releasedOf(own.queue)
   return { offset: oldest, holder: keepsReleased ? holder : undefined }
+}
+
+/** Physical offset of a queue's first record after a release, also in a tier; infinite for none. */
+function firstKeptOf(store: ThreadedStore, queue: QueueName, released: number): number {
+  const { startOffset, unitsOffset, history } = store.reads
+  const offset = Math.max(startOffset, released)
+  const inHistory = history?.firstRecordFrom(queue, offset) ?? unitsOffset
+  return inHistory < unitsOffset ? inHistory : firstRecordFrom(store, queue, offset)
 }
 
 /** Physical offset of a queue's first built record from an offset on; infinite for none. */

@@ -187,7 +187,7 @@ describe('a message with an impossible topic, queue id or key', () => {
     [{ queueId: 2 ** 31 }, 'queueId'],
     [{ keys: ['two words'] }, 'key'],
     [{ keys: [''] }, 'key'],
-    [{ keys: 'one' }, 'keys'],
+    [{ keys: 1 }, 'keys'],
     [{ tags: ['red'] }, 'tags'],
     [{ properties: 'region' }, 'properties'],
     [{ properties: { size: 7 } }, 'value'],

@@ -1,0 +1,116 @@
+/** Goal: typed queues and streams, and the objects that reads return, hold no surprises. */
+import { Readable } from 'node:stream'
+import { inspect } from 'node:util'
+import { expect, test, vi } from 'vitest'
+import { openReader, openStore, type ScanRange } from '../../../workers/index.ts'
+import { temporaryFolder } from '../../helpers/temporary-folder.ts'
+
+const OPTIONS = { size: 'small', segmentBytes: 65_536 } as const
+
+function listOf<T>(items: AsyncIterable<T>): Promise<T[]> {
+  return Readable.from(items).toArray()
+}
+
+test('every copy of an entry has its value, and that of a record its body', async () => {
+  using folder = temporaryFolder('typed')
+  await using store = await openStore(folder.path, OPTIONS)
+  const value = { file: 'beach.jpg' }
+  for (const handle of [store.queue('jobs'), store.stream('carts', 'cart-1')]) {
+    await handle.append(value)
+    const entry = (await handle.get(0))!
+    const copies = [{ ...entry }, structuredClone(entry), JSON.parse(JSON.stringify(entry))]
+    expect(copies).toMatchObject([{ value }, { value }, { value }])
+    expect(inspect(entry)).toContain("value: { file: 'beach.jpg' }")
+    for (const { body } of [{ ...entry.record }, structuredClone(entry.record)]) {
+      expect(Buffer.from(body).toString()).toBe(JSON.stringify(value))
+    }
+  }
+})
+
+test('an entry that cannot be decoded can still be scanned, logged and copied', async () => {
+  using folder = temporaryFolder('typed')
+  await using store = await openStore(folder.path, OPTIONS)
+  await store.appendBatch([0, 1, 2].map(() => ({ topic: 'jobs', body: '{' })))
+  const [logged, sent, used] = await listOf(store.queue('jobs').scan())
+  expect(inspect(logged)).toContain('queueOffset: 0')
+  expect(JSON.parse(JSON.stringify(sent))).toMatchObject({ queueOffset: 1 })
+  for (const entry of [logged, sent, used]) expect(() => entry!.value).toThrow('cannot decode')
+  expect(Object.keys(structuredClone({ ...used }))).toEqual(['record', 'queueOffset'])
+})
+
+test('get, range and limit work on queues and streams, in a store and a reader', async () => {
+  using folder = temporaryFolder('typed')
+  await using store = await openStore(folder.path, OPTIONS)
+  for (let value = 0; value < 5; value += 1) store.stream('T', 's').write(value)
+  await store.flush()
+  await using reader = await openReader(folder.path)
+  expect(store.queue('T').range()).toEqual({ minOffset: 0, maxOffset: 5 })
+  expect(await listOf(store.scan({ limit: 2, reverse: true }))).toHaveLength(2)
+  for (const handle of [store, reader].flatMap((one) => [one.queue('T'), one.stream('T', 's')])) {
+    const values = async (range: ScanRange) =>
+      (await listOf<{ value: unknown }>(handle.scan(range))).map(({ value }) => value)
+    expect(await handle.range()).toEqual({ minOffset: 0, maxOffset: 5 })
+    expect([(await handle.get(3))?.value, await handle.get(5), await handle.get(9)]).toEqual([
+      3,
+      undefined,
+      undefined,
+    ])
+    await expect(handle.get(-1)).rejects.toMatchObject({ code: 'STORE_ARGUMENT_INVALID' })
+    expect(() => handle.scan({ limit: 1.5 })).toThrow('limit is 1.5')
+    expect(await values({ limit: 0, follow: true })).toEqual([])
+    expect(await values({ from: 1, limit: 2 })).toEqual([1, 2])
+    expect(await values({ from: 1, to: 3, limit: 9 })).toEqual([1, 2])
+    expect(await values({ from: 3, limit: 2, follow: true })).toEqual([3, 4])
+    expect(await values({ reverse: true, limit: 2 })).toEqual([4, 3])
+    expect(await values({ reverse: true, to: 0, limit: 1, from: new Date(2e12) })).toEqual([4])
+  }
+})
+
+test('one key may be a text, and plain messages have their keys and tag', async () => {
+  using folder = temporaryFolder('typed')
+  await using store = await openStore(folder.path, OPTIONS)
+  await store.append({ topic: 'T', body: '1', keys: 'order-1', tags: 'paid' })
+  await store.queue('T').append(2, { keys: 'order-1' })
+  const expected = [
+    { keys: ['order-1'], tags: 'paid' },
+    { keys: ['order-1'], tags: undefined },
+  ]
+  expect(await store.query('T', 'order-1')).toMatchObject(expected)
+  expect((await store.read('T', 0, 0)).messages).toMatchObject(expected)
+  await expect(store.append({ topic: 'T', body: '', keys: 'a b' })).rejects.toThrow('has a space')
+})
+
+test("warns once of each of the client's fields, and appends the message", async () => {
+  using folder = temporaryFolder('typed')
+  await using store = await openStore(folder.path, OPTIONS)
+  using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined)
+  for (const fields of [
+    { flag: 1, delayMs: 5, liteTopic: undefined },
+    { flag: 1, delayMs: 6 },
+  ]) {
+    await store.append({ topic: 'T', body: '1', ...fields })
+    await store.queue('T').append(1, { ...fields, ...{ deliverAt: new Date() } })
+  }
+  const code = { code: 'STORE_FIELD_IGNORED' }
+  expect(warn.mock.calls).toEqual([
+    [expect.stringContaining('delayMs'), code],
+    [expect.stringContaining('deliverAt'), code],
+  ])
+  expect(store.range('T').maxOffset).toBe(4)
+})
+
+test('holders names the queue that keeps the log, until it is trimmed', async () => {
+  using folder = temporaryFolder('typed')
+  await using store = await openStore(folder.path, OPTIONS)
+  const [dead, jobs] = [store.queue('dead', { queueId: 2 }), store.queue('jobs')]
+  await dead.append('letter')
+  for (let count = 0; count < 3; count += 1) await jobs.append('x'.repeat(40_000))
+  await jobs.trim({ before: 2 })
+  expect(await store.holders()).toEqual([
+    { topic: 'dead', queueId: 2, physicalOffset: 0, segmentCount: 2 },
+    { topic: 'jobs', queueId: 0, physicalOffset: 131_072, segmentCount: 0 },
+  ])
+  await dead.trim({ before: Number.POSITIVE_INFINITY })
+  expect(await store.holders()).toMatchObject([{ topic: 'jobs' }])
+  expect([await dead.get(0), await jobs.get(1)]).toEqual([undefined, undefined])
+})
