@@ -32,11 +32,15 @@ const SLICE_UNITS = 4_096
 const SLICE_STREAMS = 1_024
 /** Groups go on consuming, so the search for a segment is repeated after this time. */
 const VALID_MS = 1_000
-const REMEDY = 'consume them, or delete the group with its offsets'
+const REMEDY = 'consume them, reset their offsets, or delete the group with its offsets'
+const NAMED_COUNT_MAX = 5
 
 /** The sum over the light queues of a group, under the names of `countedNameOf`. */
 export interface LightBacklog extends GroupQueue {
   count: number
+  /** The number of these queues, and the names of the first few. */
+  queueCount: number
+  readonly names: string[]
   /** Whether the `reserve.time` of the parent hides all these messages already. */
   isExpired: boolean
 }
@@ -172,8 +176,10 @@ export class LightBacklogs {
         if (count <= 0 || !this.#isReading(reader, topic)) continue
         const group = countedNameOf(reader)
         const key = offsetKeyOf(topic, group)
-        const sum = sums.get(key) ?? { group, topic, queueId: 0, count: 0, isExpired: false }
+        const sum = sums.get(key) ?? emptyBacklog(group, topic)
         sum.count += count
+        sum.queueCount += 1
+        if (sum.names.length < NAMED_COUNT_MAX) sum.names.push(streams.keyOf(id))
         sums.set(key, sum)
       }
     }
@@ -205,6 +211,20 @@ export class LightBacklogs {
     }
     return true
   }
+}
+
+function emptyBacklog(group: string, topic: string): LightBacklog {
+  return { group, topic, queueId: 0, count: 0, queueCount: 0, names: [], isExpired: false }
+}
+
+/** No other tool lists a lite topic that no group has subscribed to. */
+function describeLightHolders(holders: readonly LightBacklog[]): string {
+  const names = [...new Set(holders.flatMap((one) => one.names))].slice(0, NAMED_COUNT_MAX)
+  const hasMore = holders.some(
+    (one) => one.queueCount > one.names.length || one.names.some((name) => !names.includes(name)),
+  )
+  const places = `${names.join(', ')}${hasMore ? ' and others' : ''}`
+  return `${describeHolders(holders, REMEDY)}; they are in ${places}`
 }
 
 interface Search {
@@ -249,7 +269,7 @@ export class LightGuard implements Holder {
     const isFree = holders.length === 0 && failure === undefined
     if (isFree || !this.#parts.config.keepUnconsumedMessages) return false
     const reason =
-      failure === undefined ? describeHolders(holders, REMEDY) : describeUnknownHolders(failure)
+      failure === undefined ? describeLightHolders(holders) : describeUnknownHolders(failure)
     this.#log.warn('keep', reason)
     return reason
   }

@@ -317,6 +317,7 @@ test.each([false, true])(
     await fillSegment(running)
     running.nowMs += 5 * HOUR_MS
     await whenLogged(running, `group ${home.group} in %LMQ% hold the oldest segment`)
+    await whenLogged(running, `they are in ${DOOR}`)
     expect(await home.read(DOOR, { queueOffset: 1 })).toEqual(['1:b'])
     await home.commit(DOOR, 2)
     await until(() => storeOf(running).log.segments.startOffset > 0)
