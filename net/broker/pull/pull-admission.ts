@@ -113,6 +113,8 @@ export class PullAdmission {
     checkNotForbidden(groups, group, topic)
     const subscription = clients.subscriptionOf(group, topic)
     if (subscription === undefined) {
+      const returning = isMember ? undefined : this.#returningFilter(pull)
+      if (returning !== undefined) return returning.filter
       const remark = `no heartbeat of group ${group} has a subscription to ${topic}`
       throw new BrokerError(ResponseCode.SUBSCRIPTION_NOT_EXIST, remark)
     }
@@ -131,6 +133,24 @@ export class PullAdmission {
       this.#tagFilters.set(subscription, known)
     }
     return known.filter
+  }
+
+  /**
+   * The filter for a consumer that continues in a queue before its first heartbeat on this
+   * connection; undefined if it has to wait for that.
+   *
+   * Java's consumer sends one every 30 s. It sends none for a new connection to a host name, or while
+   * another one is under way. As in {@link #takesAll}, it compares tags itself. A filter by
+   * properties has to be known from an earlier heartbeat.
+   */
+  #returningFilter(pull: Pull): { readonly filter: MessageFilter | undefined } | undefined {
+    const { config, filters, offsets } = this.#parts
+    const { expressionType, group, queueId, subVersion, topic } = pull
+    if (subVersion <= 0 || !offsets.queuesOf(group, topic).has(queueId)) return undefined
+    if (isTagType(expressionType)) return { filter: undefined }
+    const known = filters.get(topic, group)
+    const isCurrent = known !== undefined && known.data.clientVersion >= subVersion
+    return isCurrent && config.enablePropertyFilter ? known : undefined
   }
 
   /**

@@ -54,3 +54,24 @@ test('it is refused at first, then gets what its old subscription passes over', 
   await member.beat({ group: GROUP, topics: { [TOPIC]: 'blue' }, subVersion: PULLED_VERSION })
   expect((await pull()).code).toBe(ResponseCode.PULL_RETRY_IMMEDIATELY)
 })
+
+test('a consumer that has lost its connection continues before its next heartbeat', async () => {
+  const { SUBSCRIPTION_NOT_EXIST, SUCCESS } = ResponseCode
+  const codes = async () => [(await pull()).code, (await pull('SQL92')).code]
+  const subscribeAndLeave = async (subVersion: number) => {
+    const filter = { expressionType: 'SQL92', subString: 'a IS NULL' }
+    const subscriptionDataSet = [{ topic: TOPIC, subVersion, ...filter }]
+    const kind = { consumeType: 'CONSUME_PASSIVELY', messageModel: 'CLUSTERING' }
+    const consumerDataSet = [{ groupName: GROUP, subscriptionDataSet, ...kind }]
+    const body = Buffer.from(JSON.stringify({ clientID: 'one', consumerDataSet }))
+    expect((await running.ask(RequestCode.HEART_BEAT, {}, body)).code).toBe(SUCCESS)
+    await running.ask(RequestCode.UNREGISTER_CLIENT, { clientID: 'one', consumerGroup: GROUP })
+  }
+  await subscribeAndLeave(TOLD_VERSION)
+  expect(await codes()).toEqual([SUBSCRIPTION_NOT_EXIST, SUBSCRIPTION_NOT_EXIST])
+  const commit = { consumerGroup: GROUP, topic: TOPIC, queueId: 0, commitOffset: 0 }
+  await running.ask(RequestCode.UPDATE_CONSUMER_OFFSET, commit)
+  expect(await codes()).toEqual([SUCCESS, SUBSCRIPTION_NOT_EXIST])
+  await subscribeAndLeave(PULLED_VERSION)
+  expect(await codes()).toEqual([SUCCESS, SUCCESS])
+})
