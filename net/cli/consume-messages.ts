@@ -2,6 +2,7 @@ import process from 'node:process'
 import { describeError } from '../../engine/base/errors.ts'
 import { sleep } from '../../engine/base/real-timers.ts'
 import { PropertyName } from '../../engine/format/message-const.ts'
+import { groupConfig } from '../client/admin/group-requests.ts'
 import { AdminClient } from '../client/admin/index.ts'
 import {
   ClientError,
@@ -12,6 +13,8 @@ import {
   type ReceivedMessage,
   SimpleConsumer,
 } from '../client/index.ts'
+import { LITE_PARENT_ATTRIBUTE } from '../protocol/subscription-group.ts'
+import { MASTER_ID } from '../protocol/topic-route.ts'
 import { clusterOptions } from './cluster-options.ts'
 import { warnOfMissingMasters } from './missing-masters.ts'
 import { printLine, printMessage, printRow } from './print-message.ts'
@@ -125,6 +128,7 @@ async function startConsumer(
     })
   }
   if (group !== undefined) {
+    await checkNotBound(options, group)
     const subscriptions = { [topic]: tags }
     return LitePullConsumer.start({ ...cluster, group, subscriptions, consumeFrom: from, logger })
   }
@@ -143,6 +147,24 @@ async function startConsumer(
     throw error
   }
   return consumer
+}
+
+/** Offsets in the parent's queues would hold the log, and no lite consumer would move them. */
+async function checkNotBound({ namesrv, topic }: ConsumeArguments, group: string): Promise<void> {
+  await using admin = new AdminClient(clusterOptions(namesrv))
+  const isBound = async () => {
+    const { brokerDatas } = await admin.topics.route(topic)
+    const masters = brokerDatas.flatMap(({ brokerAddrs, brokerName }) => {
+      const address = brokerAddrs.get(MASTER_ID)
+      return address === undefined ? [] : [{ brokerName, brokerId: MASTER_ID, address }]
+    })
+    const config = await Promise.any(masters.map((master) => groupConfig(admin, master, group)))
+    return config?.attributes?.get(LITE_PARENT_ATTRIBUTE) === topic
+  }
+  // The consumer waits for a missing server or topic, or reports it.
+  if (!(await isBound().catch(() => false))) return
+  const advice = `name them with --lite-topic, or omit -g to read all of ${topic}`
+  throw new ClientError('CLIENT_OPTION_INVALID', `group ${group} consumes lite topics: ${advice}`)
 }
 
 function filterOf({ liteTopic, tags }: ConsumeArguments): (message: ReceivedMessage) => boolean {

@@ -2,7 +2,7 @@
  * Sets a group's offsets: INVOKE_BROKER_TO_RESET_OFFSET (222), CLONE_GROUP_OFFSET (314), and
  * QUERY_CORRECTION_OFFSET (308), with which tools find the offsets to set (AdminBrokerProcessor).
  */
-import { lightNameOf } from '../../../engine/format/light-names.ts'
+import { lightNameOf, liteTopicOf } from '../../../engine/format/light-names.ts'
 import { decodeHeader } from '../../protocol/header-table.ts'
 import { encodeBody } from '../../protocol/json-shape.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
@@ -21,7 +21,7 @@ import type { Capability } from '../base/capability.ts'
 import { boundTopicOf } from '../subscriptions/group-attributes.ts'
 import { resetInBroker } from './broker-reset.ts'
 import { resetInClients } from './client-reset.ts'
-import type { ResetParts } from './reset-parts.ts'
+import type { QueueOffsets, ResetParts } from './reset-parts.ts'
 
 /** The language code of clients in C++ (Java: LanguageCode). */
 const LANGUAGE_C = 'CPP'
@@ -46,11 +46,24 @@ async function resetOffsets(parts: ResetParts, request: RemotingCommand): Promis
     const remark = `group ${group} has an offset for each lite topic of ${topic}: ${advice}`
     throw new BrokerError(ResponseCode.ILLEGAL_OPERATION, remark)
   }
-  const offsetTable = parts.config.useServerSideResetOffset
-    ? await resetInBroker(parts, asked)
-    : await resetInClients(parts, asked, request.language === LANGUAGE_C)
-  const body = encodeBody(ResetOffsetBody, { offsetTable })
-  return createResponse(request, ResponseCode.SUCCESS, { body })
+  const respond = (offsetTable: QueueOffsets) => {
+    const body = encodeBody(ResetOffsetBody, { offsetTable })
+    return createResponse(request, ResponseCode.SUCCESS, { body })
+  }
+  // Tools ask all brokers of the parent, and give up at the first error.
+  if (liteTopicOf(topic) !== undefined && (await lacksLiteTopic(parts, asked))) return respond([])
+  if (parts.config.useServerSideResetOffset) return respond(await resetInBroker(parts, asked))
+  return respond(await resetInClients(parts, asked, request.language === LANGUAGE_C))
+}
+
+/** Whether the parent and the group exist, but this broker has no such name. */
+async function lacksLiteTopic(
+  { groups, store: { light }, topics }: ResetParts,
+  { group, topic }: ResetOffsetRequestHeader,
+): Promise<boolean> {
+  if (light === undefined || topics.findForReading(topic) === undefined) return false
+  await light.streams.whenReady()
+  return groups.has(group) && light.idOf(topic) < 0
 }
 
 /** Clones the offsets of all topics when none is named. Java's broker then clones nothing. */

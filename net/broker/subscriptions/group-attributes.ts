@@ -1,14 +1,17 @@
 /** The attributes that a group may have (SubscriptionGroupAttributes), and Agena's `broadcast`. */
 
+import { isLightName } from '../../../engine/format/light-names.ts'
 import type { SubscriptionGroupConfig } from '../../protocol/subscription-group.ts'
 import { LITE_PARENT_ATTRIBUTE } from '../../protocol/subscription-group.ts'
 import {
+  type AttributeRule,
   type AttributeRules,
   flagAttribute,
   numberAttribute,
   textAttribute,
   wordAttribute,
 } from '../base/attributes.ts'
+import { flawOfTopicName } from '../topics/topic-validator.ts'
 
 const NONE = -1n
 const INT64_MAX = 2n ** 63n - 1n
@@ -24,10 +27,16 @@ const LITE_RESET_AT_REMOVAL = 'lite.sub.reset.offset.unsubscribe'
 const LITE_QUOTA = 'lite.sub.client.quota'
 const LITE_WILDCARD = 'lite.sub.wildcard'
 
+const topicAttribute: AttributeRule = {
+  isChangeable: true,
+  expected: 'the name of a topic',
+  accepts: (value) => flawOfTopicName(value) === undefined && !isLightName(value),
+}
+
 export const GROUP_ATTRIBUTES: AttributeRules = new Map([
   [BROADCAST, flagAttribute],
   ['priority.factor', numberAttribute(0n, PRIORITY_FACTOR_MAX)],
-  [LITE_PARENT_ATTRIBUTE, textAttribute],
+  [LITE_PARENT_ATTRIBUTE, topicAttribute],
   [LITE_MODEL, wordAttribute(['Shared', 'Exclusive'])],
   [LITE_RESET_AT_EVICTION, flagAttribute],
   [LITE_RESET_AT_REMOVAL, flagAttribute],

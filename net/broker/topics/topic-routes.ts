@@ -1,5 +1,6 @@
 /** Requests that create, show and delete topics (AdminBrokerProcessor). */
 import { isDeepStrictEqual } from 'node:util'
+import { isLightName } from '../../../engine/format/light-names.ts'
 import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { type AttributeChange, parseAttributeChanges } from '../../protocol/attribute-changes.ts'
 import { decodeHeader } from '../../protocol/header-table.ts'
@@ -173,6 +174,10 @@ async function deleteTopics(
   for (const topic of names) {
     if (topic.trim() === '') throw invalid('the topic name is empty')
     checkNotSystem(parts.topics, topic)
+    if (parts.config.enableLmq && isLightName(topic)) {
+      const advice = "reset a group's offset to skip its messages"
+      throw invalid(`${topic} is a light queue, which cannot be deleted: ${advice}`)
+    }
   }
   const removals = [...new Set(names)].map((topic) => removeTopicWithRetries(parts, topic))
   await Promise.all(removals).catch(rethrowForResponse)

@@ -1,4 +1,5 @@
 import { systemClock } from '../../../engine/base/real-timers.ts'
+import { liteTopicOf } from '../../../engine/format/light-names.ts'
 import { UpdateConsumerOffsetRequestHeader } from '../../protocol/consumer-offset.ts'
 import { type HeaderInput } from '../../protocol/header-table.ts'
 import { compareQueues } from '../../protocol/message-queue.ts'
@@ -100,6 +101,9 @@ export class OffsetAdmin {
       queues = await this.#resetQueues(brokers, reset)
     }
     if (missing !== undefined) throw missing
+    if (queues.length === 0 && liteTopicOf(topic) !== undefined) {
+      throw new ClientError('CLIENT_TOPIC_NOT_FOUND', `no broker has the lite topic ${topic}`)
+    }
     return queues
   }
 

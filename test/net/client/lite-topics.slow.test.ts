@@ -128,6 +128,23 @@ test('a reset names one lite topic, and errors say how', SOON, async () => {
   expect(await consume(consumer, 1)).toEqual(['ann:0'])
 })
 
+test('commands that would miss a lite topic fail', SOON, async () => {
+  await using chats = await openChats(place)
+  const { agena, group, topic } = chats
+  await chats.send('ann:0')
+  const failures = {
+    [`admin resetOffsetByTime -g ${group} -s 0 -t %LMQ%$${topic}$anne -c ${topic}`]:
+      'no broker has',
+    [`admin deleteTopic -c DefaultCluster -t %LMQ%$${topic}$ann`]: 'cannot be deleted',
+    [`consume -t ${topic} -g ${group} --from first --count 1`]: '--lite-topic',
+    [`admin updateSubGroup -c DefaultCluster -g other --attributes +lite.bind.topic=a$b`]:
+      'the name of a topic',
+  }
+  for (const [words, text] of Object.entries(failures)) {
+    await expect(agena(words)).rejects.toThrow(text)
+  }
+})
+
 test('a rejected subscription is reported once, with its cause', async () => {
   await using chats = await openChats(place)
   const lines: string[] = []
