@@ -53,6 +53,7 @@ export const registerBroker: NameServerHandler = (context, request, connection) 
   const { seen, settings, table } = context
   const rival = table.rivalOf(registration)
   const outcome = table.register(registration, settings.current.deleteTopicWithBrokerRegistration)
+  context.watches.noteRegistration()
   const { brokerName, brokerId, brokerAddr } = header
   const who = `broker ${brokerName} (${brokerId}) at ${brokerAddr}`
   const { logger } = settings.current

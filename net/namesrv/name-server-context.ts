@@ -8,12 +8,14 @@ import type { KvConfigs } from './kv-configs.ts'
 import type { NameServerSettings } from './name-server-settings.ts'
 import type { AddressFor } from './route-answer.ts'
 import type { BrokerDeparture, MinBrokerIdChange, RouteTable } from './route-table.ts'
+import type { RouteWatches } from './route-watches.ts'
 
 /** The state of one name server, for the handlers of its requests. */
 export interface NameServerContext {
   readonly settings: NameServerSettings
   readonly tls: Pick<OpenTls, 'expiry'>
   readonly table: RouteTable
+  readonly watches: RouteWatches
   readonly seen: SeenBrokers
   /** The connections of the brokers that keep a copy of `seen`. */
   readonly seenKeepers: Set<Connection>

@@ -28,6 +28,7 @@ import type { OpenEtcd } from './open-etcd.ts'
 import { nameServerHandlers } from './request-table.ts'
 import type { BrokerDeparture, MinBrokerIdChange } from './route-table.ts'
 import { RouteTable } from './route-table.ts'
+import { RouteWatches } from './route-watches.ts'
 
 const CONTROLLER_GROUP_DEFAULT = 'agena'
 
@@ -82,10 +83,12 @@ export class NameServer extends Lifecycle {
     this.attach(tls)
     if (etcd !== undefined) this.attach(etcd)
     this.#client = new RemotingClient({ logger: config.logger, tls: tls.client })
+    const table = new RouteTable(() => performance.now())
     this.#context = {
       settings: new NameServerSettings(config),
       tls,
-      table: new RouteTable(() => performance.now()),
+      table,
+      watches: new RouteWatches(table, config.logger),
       seen: new SeenBrokers(),
       seenKeepers: new Set(),
       masterLeftMs: new Map(),
@@ -178,6 +181,7 @@ export class NameServer extends Lifecycle {
       onClose: (connection) => {
         this.#context.controller?.connectionClosed(connection)
         this.#context.seenKeepers.delete(connection)
+        this.#context.watches.remove(connection)
         const departures = this.#context.table.ownerGone(connection)
         for (const departure of departures) this.#departed(departure, 'its connection is gone')
       },

@@ -27,7 +27,7 @@ import { addressesOf, brokerDataOf, routeOf, withAbsentShards, withinZone } from
  */
 export const getRouteInfoByTopic: NameServerHandler = (context, request, connection) => {
   const { extFields } = request
-  const { topic, registeredOnly } = decodeHeader(GetRouteInfoRequestHeader, extFields)
+  const { topic, registeredOnly, watch } = decodeHeader(GetRouteInfoRequestHeader, extFields)
   const { settings, table, kvConfigs } = context
   if (!context.isReady()) {
     const remark = 'the name server waits for brokers to register'
@@ -41,6 +41,7 @@ export const getRouteInfoByTopic: NameServerHandler = (context, request, connect
     const remark = `No topic route info in name server for the topic: ${topic}`
     return createResponse(request, ResponseCode.TOPIC_NOT_EXIST, { remark })
   }
+  if (watch) context.watches.add(topic, connection)
   const route = registeredOnly ? registered : withAbsentShards(registered, table, topic)
   const zoneName = extFields.get(ZONE_NAME)?.trim() ?? ''
   const inZone = parseBoolean(extFields.get(ZONE_MODE) ?? '') && zoneName !== ''

@@ -65,13 +65,14 @@ export const getHasUnitSubUnUnitTopicList: NameServerHandler = (context, request
   )
 
 /** REGISTER_TOPIC_IN_NAMESRV (217): ignored when one of its brokers is not registered. */
-export const registerTopic: NameServerHandler = ({ settings, table }, request) => {
+export const registerTopic: NameServerHandler = ({ settings, table, watches }, request) => {
   const { topic } = decodeHeader(RegisterTopicRequestHeader, request.extFields)
   const queues =
     request.body.length === 0 ? [] : decodeBody(RegisterTopicBody, request.body).queueDatas
   if (!table.registerTopic(topic, queues)) {
     settings.current.logger.warn(`topic ${topic} is not registered: it names an unknown broker`)
   }
+  watches.noteRegistration()
   return createResponse(request, ResponseCode.SUCCESS)
 }
 

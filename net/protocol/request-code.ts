@@ -195,6 +195,7 @@ export const RequestCode = {
   GET_GROUP_HOMES: 30025,
   LIST_LIGHT_QUEUES: 30030,
   SKIP_MESSAGE: 30040,
+  NOTIFY_ROUTE_CHANGED: 30050,
 } as const
 
 export type RequestCode = (typeof RequestCode)[keyof typeof RequestCode]

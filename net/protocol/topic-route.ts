@@ -27,6 +27,8 @@ export const GetRouteInfoRequestHeader = {
   acceptStandardJsonOnly: optional('boolean'),
   /** Agena's field: leaves out the shards that are down. */
   registeredOnly: optional('boolean'),
+  /** Agena's field: asks for one NOTIFY_ROUTE_CHANGED (30050), one-way and without fields. */
+  watch: optional('boolean'),
 } as const
 
 /** Java: BrokerData. */

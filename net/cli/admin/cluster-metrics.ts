@@ -1,7 +1,7 @@
 /** The content of the file that `mqadmin exportMetrics` writes. */
 
-import { inParallel } from '../../client/admin/in-parallel.ts'
 import type { AdminClient, BrokerTarget } from '../../client/admin/index.ts'
+import { inParallel } from '../../client/instance/in-parallel.ts'
 import { versionName } from '../../protocol/version-name.ts'
 import { REMOTING_VERSION } from '../../remoting/remoting-command.ts'
 import { rateOf } from './traffic.ts'

@@ -1,4 +1,4 @@
-import { inParallel } from '../../client/admin/in-parallel.ts'
+import { inParallel } from '../../client/instance/in-parallel.ts'
 import type { AdminContext } from './subcommand.ts'
 
 /**

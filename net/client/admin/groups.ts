@@ -21,6 +21,7 @@ import {
   SubscriptionGroupTable,
 } from '../../protocol/subscription-group.ts'
 import { ConsumeStats, GetConsumeStatsRequestHeader } from '../../protocol/topic-stats.ts'
+import { answersOfAny, inParallel } from '../instance/in-parallel.ts'
 import { listOf, requireOptions } from '../instance/option-merge.ts'
 import { readAnswer } from '../instance/remote-failure.ts'
 import { readArgument, requestBody, requestFields } from '../instance/request-content.ts'
@@ -28,7 +29,6 @@ import { ClientError } from '../message/client-error.ts'
 import type { MessageQueue } from '../message/message-queue.ts'
 import { type AdminCalls, addressOf, type BrokerTarget, isRefusal } from './admin-calls.ts'
 import { isMaster, listBrokers } from './cluster-brokers.ts'
-import { answersOfAny, inParallel } from './in-parallel.ts'
 
 /** Progress of a group in one queue. */
 export interface QueueProgress extends MessageQueue {

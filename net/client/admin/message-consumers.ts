@@ -1,9 +1,9 @@
 /** Finds out which groups have consumed a message. RocketMQ: `messageTrackDetail`. */
 import type { SubscriptionData } from '../../protocol/heartbeat.ts'
+import { inParallel } from '../instance/in-parallel.ts'
 import { ClientError } from '../message/client-error.ts'
 import type { ReceivedMessage } from '../message/message.ts'
 import { committedOffsetOf, type GroupAdmin } from './groups.ts'
-import { inParallel } from './in-parallel.ts'
 
 /**
  * Whether a group has consumed a message (Java: TrackType). Brokers know it only of groups with

@@ -24,12 +24,12 @@ import {
 } from '../../protocol/topic-config.ts'
 import type { TopicRouteData } from '../../protocol/topic-route.ts'
 import { GetTopicStatsInfoRequestHeader, TopicStatsTable } from '../../protocol/topic-stats.ts'
+import { answersOfAny, inParallel } from '../instance/in-parallel.ts'
 import { listOf, requireOptions } from '../instance/option-merge.ts'
 import { requestBody, requestFields } from '../instance/request-content.ts'
 import type { MessageQueue } from '../message/message-queue.ts'
 import { type AdminCalls, type BrokerTarget, isRefusal } from './admin-calls.ts'
 import { brokersOfCluster, isMaster } from './cluster-brokers.ts'
-import { answersOfAny, inParallel } from './in-parallel.ts'
 import { changeEvery, missingBrokers } from './missing-brokers.ts'
 import { brokersOfTopic, routeOf } from './topic-brokers.ts'
 

@@ -30,6 +30,8 @@ import {
 export interface RequestedConsumer extends ConsumerState {
   /** Called when a broker says that the members of the group have changed. */
   membersChanged(connection: Connection): void
+  /** @internal Called when a name server says that a route has changed. */
+  routesChanged(): void
   /** Called when a broker says that another member has taken a lite topic. */
   evicted(liteTopic: string): void
 }
@@ -44,7 +46,7 @@ export interface ConsumerRequestsOptions extends ConsumerProfile {
   ) => Promise<ConsumeMessageDirectlyResult | undefined>
 }
 
-/** Handles the requests that brokers send to consumers. RocketMQ: `ClientRemotingProcessor`. */
+/** Handles the requests that servers send to consumers. RocketMQ: `ClientRemotingProcessor`. */
 export class ConsumerRequests {
   readonly #consumer: RequestedConsumer
   readonly #options: ConsumerRequestsOptions
@@ -56,6 +58,7 @@ export class ConsumerRequests {
     [RequestCode.GET_CONSUMER_RUNNING_INFO, (request) => this.#runningInfo(request)],
     [RequestCode.CONSUME_MESSAGE_DIRECTLY, (request) => this.#consumeDirectly(request)],
     [RequestCode.NOTIFY_UNSUBSCRIBE_LITE, (request) => this.#evict(request)],
+    [RequestCode.NOTIFY_ROUTE_CHANGED, () => this.#refreshRoutes()],
   ])
 
   constructor(consumer: RequestedConsumer, options: ConsumerRequestsOptions) {
@@ -76,6 +79,11 @@ export class ConsumerRequests {
   #rebalance(request: RemotingCommand, connection: Connection): undefined {
     if (request.extFields.get('consumerGroup') !== this.#group) return
     this.#consumer.membersChanged(connection)
+  }
+
+  /** A one-way request. */
+  #refreshRoutes(): undefined {
+    this.#consumer.routesChanged()
   }
 
   /** A one-way request. */

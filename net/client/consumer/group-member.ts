@@ -210,6 +210,11 @@ export class GroupMember extends Lifecycle implements RequestedConsumer {
     this.instance.events.emit('onEvicted', this.#options.pop!.lite.onEvicted, liteTopic)
   }
 
+  /** @internal */
+  routesChanged(): void {
+    this.instance.refreshRoutesSoon()
+  }
+
   membersChanged(connection: Connection): void {
     // A new master says so too, since it has no locks yet.
     const address = this.instance.brokers.addressOf(connection)
@@ -324,7 +329,7 @@ export class GroupMember extends Lifecycle implements RequestedConsumer {
     this.#persistTask.trigger()
   }
 
-  /** A master keeps locks and lite subscriptions only in memory. */
+  /** A new master has no locks, and may lack lite subscriptions. */
   #doubt(brokerName: string): void {
     this.locks?.doubt(brokerName)
     this.lite?.doubt(brokerName)

@@ -5,6 +5,7 @@ import { RequestCode } from '../../protocol/request-code.ts'
 import { createRequest } from '../../remoting/remoting-command.ts'
 import { type AllocateStrategy, shareOf } from '../allocation/strategy.ts'
 import type { ClientInstance } from '../instance/client-instance.ts'
+import { inParallel } from '../instance/in-parallel.ts'
 import { PeriodicTask } from '../instance/periodic-task.ts'
 import type { MessageQueue } from '../message/message-queue.ts'
 
@@ -21,6 +22,9 @@ export interface RebalancerOptions {
   /** Assigns exactly these queues of a topic. Returns false when some of them are not free yet. */
   readonly assign: (topic: string, queues: readonly MessageQueue[]) => Promise<boolean>
 }
+
+/** The client ids of the group by the address of a broker, during one rebalance. */
+type Members = Map<string, Promise<readonly string[]>>
 
 /** First and longest pause before an incomplete rebalance is repeated, in milliseconds. Other
  *  members mostly revoke a queue soon. */
@@ -64,15 +68,14 @@ export class Rebalancer {
 
   /** Rebalances every topic and returns the milliseconds until the next time. */
   async #rebalance(): Promise<number> {
-    let isComplete = true
-    for (const topic of this.#options.topics()) {
-      try {
-        isComplete = (await this.#rebalanceTopic(topic)) && isComplete
-      } catch (error) {
-        isComplete = false
+    const members: Members = new Map()
+    const results = await inParallel(this.#options.topics(), (topic) =>
+      this.#rebalanceTopic(topic, members).catch((error: unknown) => {
         this.#options.instance.log.failed('rebalance', `rebalance of ${topic} failed`, error)
-      }
-    }
+        return false
+      }),
+    )
+    const isComplete = results.every(Boolean)
     this.#incompleteCount = isComplete ? 0 : this.#incompleteCount + 1
     const { intervalMs } = this.#options
     if (isComplete) return intervalMs
@@ -80,41 +83,49 @@ export class Rebalancer {
     return Math.min(pauseMs, INCOMPLETE_MS_MAX, intervalMs)
   }
 
-  async #rebalanceTopic(topic: string): Promise<boolean> {
+  async #rebalanceTopic(topic: string, members: Members): Promise<boolean> {
     const { assign, group, instance, isShared, strategy } = this.#options
     const { routes } = instance
     const route = routes.get(topic) ?? (await routes.refresh(topic))
     // The topic does not exist yet. Brokers create retry topics with the first heartbeat.
     if (route === undefined || route.isTemplate) return false
     if (!isShared(topic)) return assign(topic, route.readQueues)
-    const clientIds = await this.#memberIds(topic)
-    if (!clientIds.includes(instance.clientId)) {
-      const member = `${instance.clientId} in group ${group}`
-      instance.log.warn('unknown member', `the brokers do not know ${member}`)
-      await instance.heartbeat()
-    }
+    const clientIds = await this.#memberIds(topic, members)
     const { clientId } = instance
     const share = shareOf(strategy, { group, clientId, queues: route.readQueues, clientIds })
     return (await assign(topic, share)) && clientIds.includes(instance.clientId)
   }
 
   /** The client ids of the group, from any broker of the topic: each of them knows all members. */
-  async #memberIds(topic: string): Promise<readonly string[]> {
-    const { group, instance } = this.#options
-    const extFields = encodeHeaderFields(GetConsumerListByGroupRequestHeader, {
-      consumerGroup: group,
-    })
+  async #memberIds(topic: string, members: Members): Promise<readonly string[]> {
     let lastError: unknown = new Error(`no broker has topic ${topic}`)
-    for (const { address } of instance.routes.brokersOf(topic)) {
+    for (const { address } of this.#options.instance.routes.brokersOf(topic)) {
+      if (!members.has(address)) members.set(address, this.#membersAt(address))
       try {
-        await instance.brokers.register(address)
-        const request = createRequest(RequestCode.GET_CONSUMER_LIST_BY_GROUP, { extFields })
-        const { body } = await instance.brokers.invokeChecked(address, request)
-        return decodeBody(ConsumerList, body).consumerIdList
+        return await members.get(address)!
       } catch (error) {
         lastError = error
       }
     }
     throw lastError
+  }
+
+  async #membersAt(address: string): Promise<readonly string[]> {
+    const { group, instance } = this.#options
+    const extFields = encodeHeaderFields(GetConsumerListByGroupRequestHeader, {
+      consumerGroup: group,
+    })
+    const ask = async () => {
+      const request = createRequest(RequestCode.GET_CONSUMER_LIST_BY_GROUP, { extFields })
+      const { body } = await instance.brokers.invokeChecked(address, request)
+      return decodeBody(ConsumerList, body).consumerIdList
+    }
+    await instance.brokers.register(address)
+    const clientIds = await ask()
+    if (clientIds.includes(instance.clientId)) return clientIds
+    const member = `${instance.clientId} in group ${group}`
+    instance.log.warn('unknown member', `the brokers do not know ${member}`)
+    await instance.heartbeat()
+    return ask()
   }
 }

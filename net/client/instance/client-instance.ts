@@ -23,6 +23,7 @@ import { ClientLog } from './client-log.ts'
 import type { ClientConfig } from './client-options.ts'
 import { connectionTls } from './client-tls.ts'
 import { ClientEvents } from './hook-calls.ts'
+import { inParallel } from './in-parallel.ts'
 import { MasterSearch } from './master-search.ts'
 import { NameServerClient } from './name-server-client.ts'
 import { PeriodicTask } from './periodic-task.ts'
@@ -107,7 +108,7 @@ export class ClientInstance extends Lifecycle {
     })
     this.routes = new RouteCache({
       fetch: async (topic) => {
-        const route = await this.#nameServer.route(topic)
+        const route = await this.#nameServer.route(topic, role.consumers !== undefined)
         if (role.acceptsStaticTopics !== true) assertNotStatic(topic, route)
         return route
       },
@@ -262,7 +263,7 @@ export class ClientInstance extends Lifecycle {
   /** Refreshes all routes. A failure that concerns one topic does not keep the others from being
    *  refreshed. */
   async #refreshRoutes(): Promise<void> {
-    for (const topic of this.routes.topics) {
+    await inParallel(this.routes.topics, async (topic) => {
       try {
         await this.routes.refresh(topic)
       } catch (error) {
@@ -270,7 +271,7 @@ export class ClientInstance extends Lifecycle {
         if (!isOfTopic) throw error
         this.log.failed('route', `route of ${topic} not refreshed`, error)
       }
-    }
+    })
     // Consumers forget a topic when they unsubscribe from it.
     if (this.#consumers().length === 0) this.routes.forgetGone()
   }

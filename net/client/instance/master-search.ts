@@ -25,8 +25,8 @@ const PAUSE_MS_MAX = 500
 
 /**
  * Looks for the masters of brokers that are lost, refuse messages or do not answer: asks the name
- * servers for a route at once, and then with growing pauses. Name servers do not report a new
- * master.
+ * servers for a route at once, and then with growing pauses. Only Agena's name servers report
+ * a new master, and only to consumers.
  */
 export class MasterSearch {
   readonly #routes: RouteCache

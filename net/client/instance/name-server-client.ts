@@ -50,11 +50,12 @@ export class NameServerClient {
 
   /**
    * The route of `topic`; undefined when the name server has none.
+   * @param isWatched whether Agena's name server tells of its next change
    * @throws {ClientError} `CLIENT_NAME_SERVER_UNREACHABLE`, `CLIENT_REQUEST_REFUSED`,
    *   `CLIENT_RESPONSE_INVALID`, `CLIENT_CLOSED`
    */
-  async route(topic: string): Promise<TopicRouteData | undefined> {
-    const header = { topic, acceptStandardJsonOnly: true }
+  async route(topic: string, isWatched = false): Promise<TopicRouteData | undefined> {
+    const header = { topic, acceptStandardJsonOnly: true, watch: isWatched || undefined }
     const extFields = encodeHeaderFields(GetRouteInfoRequestHeader, header)
     const { address, response } = await this.ask(RequestCode.GET_ROUTEINFO_BY_TOPIC, extFields)
     if (response.code === ResponseCode.TOPIC_NOT_EXIST) return undefined

@@ -1,6 +1,7 @@
 /** Lists dead letters, and sends them again with the outcome of each. */
-import { inParallel } from '../../client/admin/in-parallel.ts'
+
 import type { ReceivedMessage } from '../../client/admin/index.ts'
+import { inParallel } from '../../client/instance/in-parallel.ts'
 import { DEAD_LETTER_PREFIX } from '../../protocol/system-topics.ts'
 import type { DeadLetterGroup, ResendOutcome } from '../action-answers.ts'
 import type { Actions, Questions } from '../api.ts'

@@ -1,6 +1,6 @@
 /** Switches groups on, deletes them, and gives one of their consumers a message. */
 import { groupConfig, groupConnections } from '../../client/admin/group-requests.ts'
-import { inParallel } from '../../client/admin/in-parallel.ts'
+import { inParallel } from '../../client/instance/in-parallel.ts'
 import type { ConsumedDirectly } from '../action-answers.ts'
 import type { Actions } from '../api.ts'
 import type { Input } from '../input.ts'

@@ -2,8 +2,8 @@
 
 import { systemClock } from '../../../engine/base/real-timers.ts'
 import { committedOffsetOf } from '../../client/admin/groups.ts'
-import { inParallel } from '../../client/admin/in-parallel.ts'
 import type { QueueProgress } from '../../client/admin/index.ts'
+import { inParallel } from '../../client/instance/in-parallel.ts'
 import type { MoveOutcome, MovePreview, PositionHistory, QueueMove } from '../action-answers.ts'
 import type { Actions, Questions } from '../api.ts'
 import type { Input } from '../input.ts'

@@ -1,7 +1,7 @@
 /** Rate limits. All masters get the same changes. */
 import { isRefusal } from '../../client/admin/admin-calls.ts'
-import { inParallel } from '../../client/admin/in-parallel.ts'
 import type { RateLimitName, RateLimitStatus } from '../../client/admin/index.ts'
+import { inParallel } from '../../client/instance/in-parallel.ts'
 import { flawOfRateLimitName, RATE_DIRECTIONS } from '../../protocol/rate-limit.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { RETRY_PREFIX } from '../../protocol/system-topics.ts'

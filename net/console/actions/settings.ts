@@ -1,5 +1,5 @@
 /** Shows and changes the settings of brokers. */
-import { inParallel } from '../../client/admin/in-parallel.ts'
+import { inParallel } from '../../client/instance/in-parallel.ts'
 import type { SettingRow } from '../action-answers.ts'
 import type { Actions, Questions } from '../api.ts'
 import { type SettingFact, settingFacts } from '../setting-facts.ts'

@@ -1,8 +1,8 @@
 /** Looks for a message when nobody knows its topic. */
 import { parseOffsetMessageId } from '../../../engine/format/message-id.ts'
-import { inParallel } from '../../client/admin/in-parallel.ts'
 import type { AdminClient, BrokerAddress, ReceivedMessage } from '../../client/admin/index.ts'
 import { findByOffsetId } from '../../client/admin/message-query.ts'
+import { inParallel } from '../../client/instance/in-parallel.ts'
 import { decodeRecords } from '../../client/message/pulled-messages.ts'
 import { encodeHeaderFields } from '../../protocol/header-table.ts'
 import { RequestCode } from '../../protocol/request-code.ts'

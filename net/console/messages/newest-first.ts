@@ -7,8 +7,8 @@
  *                   ▲ older messages than this may wait in queue 1: they belong to the next page
  */
 
-import { inParallel } from '../../client/admin/in-parallel.ts'
 import type { AdminClient, MessageQueue, ReceivedMessage } from '../../client/admin/index.ts'
+import { inParallel } from '../../client/instance/in-parallel.ts'
 
 export interface NewestPage<M = ReceivedMessage> {
   /** The newest first. */

@@ -1,6 +1,6 @@
 /** Finds everything by one text, which may be a line of a log. */
 import { groupConnections } from '../../client/admin/group-requests.ts'
-import { inParallel } from '../../client/admin/in-parallel.ts'
+import { inParallel } from '../../client/instance/in-parallel.ts'
 import type { Questions } from '../api.ts'
 import { findByPlace, findInTopics } from '../messages/every-topic.ts'
 import { messageRow } from '../messages/message-rows.ts'

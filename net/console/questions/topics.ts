@@ -1,7 +1,7 @@
 /** Lists topics, and shows one with its queues and groups. */
 
-import { inParallel } from '../../client/admin/in-parallel.ts'
 import type { AdminClient } from '../../client/admin/index.ts'
+import { inParallel } from '../../client/instance/in-parallel.ts'
 import { lifetimeMsOf, RESERVE_TIME } from '../../protocol/reserve-time.ts'
 import type { TopicConfig } from '../../protocol/topic-config.ts'
 import { PERMISSION } from '../../protocol/topic-route.ts'

@@ -1,7 +1,7 @@
 /** Subcommands that ask connected consumers, once or again and again. */
 import { systemClock } from '../../../../engine/base/real-timers.ts'
-import { inParallel } from '../../../client/admin/in-parallel.ts'
 import type { AdminClient } from '../../../client/admin/index.ts'
+import { inParallel } from '../../../client/instance/in-parallel.ts'
 import type { ConsumerRunningInfo } from '../../../protocol/consumer-running-info.ts'
 import { compareText } from '../../../protocol/message-queue.ts'
 import { versionName } from '../../../protocol/version-name.ts'

@@ -1,10 +1,10 @@
-import { inParallel } from '../../../client/admin/in-parallel.ts'
 import type {
   AdminClient,
   GroupProgress,
   MessageQueue,
   QueueProgress,
 } from '../../../client/admin/index.ts'
+import { inParallel } from '../../../client/instance/in-parallel.ts'
 import type { ConsumerConnection } from '../../../protocol/connections.ts'
 import { groupOfRetryTopic } from '../../../protocol/system-topics.ts'
 import { versionName } from '../../../protocol/version-name.ts'

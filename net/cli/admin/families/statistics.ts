@@ -1,5 +1,5 @@
-import { inParallel } from '../../../client/admin/in-parallel.ts'
 import type { AdminClient, GroupProgress } from '../../../client/admin/index.ts'
+import { inParallel } from '../../../client/instance/in-parallel.ts'
 import { format, localTime } from '../java-format.ts'
 import { withoutFailures } from '../reported.ts'
 import { type AdminContext, flag, optional, required, subcommand } from '../subcommand.ts'

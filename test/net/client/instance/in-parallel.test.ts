@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { answersOfAny, inParallel } from '../../../../net/client/admin/in-parallel.ts'
+import { answersOfAny, inParallel } from '../../../../net/client/instance/in-parallel.ts'
 
 test('results are in the order of the items, and not all calls run at once', async () => {
   const items = Array.from({ length: 100 }, (_, at) => at)
