@@ -257,6 +257,8 @@ export interface Received {
   readonly isRepeatable: boolean
   /** The group's `retryMaxTimes`. */
   readonly retryCountMax: number
+  /** Whether they are messages of lite topics. @default false */
+  readonly isLite?: boolean
 }
 
 /** Deliveries to one group. Operations return a status for each. */
@@ -304,6 +306,8 @@ export interface Delivery {
   readonly receiptHandle?: string | undefined
   /** 1 for the first delivery. */
   readonly attempt: number
+  /** Whether its lite topic is also given as its message group. @default false */
+  readonly hasLiteGroup?: boolean
 }
 
 /** The broker asks a producer about an undecided transaction. */

@@ -88,7 +88,8 @@ export class GrpcReceives {
     }))
     const isRepeatable = attemptId !== undefined && this.#isOrderly(group)
     const reader = readerNameOf(wanted[0]?.handle ?? request)
-    return { deliveries, reader, isRepeatable, retryCountMax: groupConfig.retryMaxTimes }
+    const isLite = wanted.some(({ handle }) => handle.topic !== topic)
+    return { deliveries, reader, isRepeatable, isLite, retryCountMax: groupConfig.retryMaxTimes }
   }
 
   ack(caller: GrpcCaller, receipts: Receipts): Status[] {

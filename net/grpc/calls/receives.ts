@@ -1,6 +1,7 @@
 /** ReceiveMessage, and the calls that end or prolong its deliveries. */
 import { systemClock } from '../../../engine/base/real-timers.ts'
 import { LONG_POLLING_MS, RECEIVE_COUNT_MAX } from '../clients/client-settings.ts'
+import { groupsLiteTopics } from '../clients/client-traits.ts'
 import { keyOf } from '../clients/clients.ts'
 import { RENEWED_MS } from '../clients/renewals.ts'
 import { type Content, needsUnpacking } from '../delivery/content.ts'
@@ -13,10 +14,12 @@ import {
   type ReceiveMessageRequest,
 } from '../delivery/requests.ts'
 import { ackResponse, changeResponse, receiveResponses } from '../delivery/responses.ts'
+import { noteOf } from '../forwarding/link.ts'
 import type { Receipts, Received, ReceiveRequest } from '../operations.ts'
 import { filterOf, msOf, nameOf, type Time } from '../protocol/messages.ts'
 import { namedAs } from '../protocol/namespaces.ts'
 import { Code, type Status, StatusError } from '../protocol/status.ts'
+import type { Call } from '../transport/call.ts'
 import { Wait } from '../wait.ts'
 import type { CallContext, ServiceParts } from './call-context.ts'
 import { SentResponse } from './sent-response.ts'
@@ -40,6 +43,8 @@ const UNACKNOWLEDGED = {
 const WAITING_ENTRY_BYTES = 256
 /** The result of a method that has written its responses itself. */
 const WRITTEN: readonly object[] = []
+
+const LITE_GROUPS = 'lite groups'
 
 type Delivered = Received['deliveries'][number]
 
@@ -85,9 +90,23 @@ export async function receiveMessage(
     return WRITTEN
   }
   response.follow(context, largestOf(deliveries, contents), given.autoRenew)
-  const named = namedAs(given.messageQueue?.topic, deliveries)
+  let named = namedAs(given.messageQueue?.topic, deliveries)
+  if (received.isLite && needsLiteGroups(call)) {
+    named = named.map((one) => ({ ...one, hasLiteGroup: true }))
+  }
   call.writeFramed(receiveResponses(named, contents, systemClock()))
   return WRITTEN
+}
+
+/** The note for a receive that is forwarded, which then has no language. */
+export function receiveNoteOf(call: Call): string {
+  return needsLiteGroups(call) ? LITE_GROUPS : ''
+}
+
+function needsLiteGroups(call: Call): boolean {
+  const note = noteOf(call)
+  if (note !== undefined) return note === LITE_GROUPS
+  return groupsLiteTopics(call.language)
 }
 
 /** Why a consumer may get no messages now. A receive asks before it waits for them, and after. */

@@ -65,6 +65,14 @@ export function languageIn(header: string): string {
   return header === 'GOLANG' ? 'GO' : header
 }
 
+/**
+ * Whether it consumes the lite topics of a response in turn, unless they are message groups. Each
+ * receive asks, so this is no row.
+ */
+export function groupsLiteTopics(header: string): boolean {
+  return header === 'PYTHON'
+}
+
 export function traitsOf(header: string, version: string): ClientTraits {
   const rows = ROWS.filter(
     ([language, since]) => language === languageIn(header) && isAtLeast(version, since),

@@ -68,6 +68,7 @@ function encode(
   const { namespace = '', receiptHandle, record, topic } = delivery
   const textUnits = Math.max(topic.length, namespace.length, receiptHandle?.length ?? 0)
   if (record.length > RECORD_BYTES_MAX || textUnits > TEXT_UNITS_MAX) return DECLINED
+  if (delivery.hasLiteGroup) return DECLINED
   if (topic !== names.topic || namespace !== names.namespace) {
     names.topic = topic
     names.namespace = namespace

@@ -22,6 +22,7 @@ export function deliveredMessageOf(delivery: Delivery, checksum: string): object
   const priority = Number(properties.get(PropertyName.PRIORITY))
   const origin = properties.get(PropertyName.DLQ_ORIGIN_TOPIC)
   const messageId = properties.get(PropertyName.DLQ_ORIGIN_MESSAGE_ID)
+  const liteTopic = properties.get(PropertyName.LITE_TOPIC)
   const systemProperties = {
     tag: properties.get(PropertyName.TAGS),
     keys: properties.get(PropertyName.KEYS)?.match(/[^ ]+/g),
@@ -34,8 +35,8 @@ export function deliveredMessageOf(delivery: Delivery, checksum: string): object
     deliveryTimestamp: Number.isSafeInteger(deliveryMs) ? timestampOf(deliveryMs) : undefined,
     queueId: Math.max(stored.queueId, 0),
     queueOffset: Math.max(stored.queueOffset, 0),
-    messageGroup: properties.get(PropertyName.SHARDING_KEY),
-    liteTopic: properties.get(PropertyName.LITE_TOPIC),
+    messageGroup: delivery.hasLiteGroup ? liteTopic : properties.get(PropertyName.SHARDING_KEY),
+    liteTopic,
     traceContext: properties.get(PropertyName.TRACE_CONTEXT),
     deadLetterQueue: origin === undefined ? undefined : { topic: origin, messageId },
     priority: priority === (priority & INT32_MAX) ? priority : undefined,

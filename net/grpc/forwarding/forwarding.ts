@@ -8,7 +8,7 @@
  */
 import { decodeRecallHandle } from '../../protocol/recall-message.ts'
 import type { CallContext, ServiceParts } from '../calls/call-context.ts'
-import { acknowledge, heapBytesOf, UNREAD } from '../calls/receives.ts'
+import { acknowledge, heapBytesOf, receiveNoteOf, UNREAD } from '../calls/receives.ts'
 import {
   ACK_COUNT_MAX,
   type AckEntry,
@@ -117,11 +117,13 @@ export function forward(
     parts.spread.noteBroker(context, owner)
     parts.waits.add(wait)
   }
-  const forwarded = parts.links.exchange(owner, call, bytes, (outcome) => {
+  const onOutcome = (outcome: Buffer[] | string) => {
     if (wait !== undefined) parts.waits.delete(wait)
     if (typeof outcome === 'string') onFailure(outcome)
     else call.endFramed(outcome)
-  })
+  }
+  const options = wait && { note: receiveNoteOf(call) }
+  const forwarded = parts.links.exchange(owner, call, bytes, onOutcome, options)
   if (wait !== undefined) wait.pending = forwarded
   return undefined
 }
