@@ -227,6 +227,14 @@ export const STORE_FILES = {
     content: 'the lite topics from which clients of exclusive groups were evicted',
     withNewLog: 'kept',
   },
+  'agena/lite-subscriptions.json': {
+    ...TABLE,
+    kind: 'progress',
+    content: 'the lite topics to which clients subscribe',
+    isInBackup: false,
+    isInTier: false,
+    withNewLog: 'kept',
+  },
   'agena/timer-progress.json': {
     ...TABLE,
     kind: 'progress',

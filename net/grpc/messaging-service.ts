@@ -27,6 +27,7 @@ import { scanAck, scanChange, scanReceive } from './delivery/requests.ts'
 import { Unpacker } from './delivery/unpacker.ts'
 import { forward, ownerOf } from './forwarding/forwarding.ts'
 import { Links, notForwarded } from './forwarding/links.ts'
+import { MissedChanges } from './forwarding/missed-changes.ts'
 import { SpreadClients } from './forwarding/spread-clients.ts'
 import { HealthService } from './health-service.ts'
 import type { Operations } from './operations.ts'
@@ -88,6 +89,7 @@ export class MessagingService implements ServiceParts {
   readonly unpacker: Unpacker
   readonly brokerEndpoints: BrokerEndpoints
   readonly links: Links
+  readonly missedChanges: MissedChanges
   readonly spread: SpreadClients = new SpreadClients(this)
   readonly missed = new MissedResponses()
   readonly waits = new Set<Wait>()
@@ -111,6 +113,7 @@ export class MessagingService implements ServiceParts {
     this.clients = new Clients(this)
     this.#server = new GrpcServer(this, (call) => this.#begin(call))
     this.links = new Links(broker.cluster, this.#server)
+    this.missedChanges = new MissedChanges(this.links, this.log)
   }
 
   /** The limit of connections, if it has rejected one lately. */
@@ -130,6 +133,7 @@ export class MessagingService implements ServiceParts {
     this.#health.close()
     for (const call of this.#telemetryCalls) call.fail(GrpcStatus.UNAVAILABLE, 'the broker stops')
     await this.#server.close()
+    this.missedChanges.close()
     this.links.close()
     await this.unpacker.close()
   }

@@ -1,7 +1,7 @@
 /** What the service asks of its broker. An operation that fails throws or rejects. */
 
 import type { Socket } from 'node:net'
-import type { LiteSubscriptionChange } from '../protocol/lite-topic.ts'
+import type { LiteArrival, LiteSubscriptionChange } from '../protocol/lite-topic.ts'
 import type { ClientSocket, SocketMover } from '../remoting/client-socket.ts'
 import type { Peer } from '../remoting/peer.ts'
 import type { MessageTypeName } from './protocol/messages.ts'
@@ -40,6 +40,7 @@ export interface Operations {
     caller: Caller,
     change: LiteSubscriptionChange,
     onEvicted: (liteTopic: string) => void,
+    arrival: LiteArrival,
   ): Promise<void>
   /** Ends the lite subscriptions of a client that has passed {@link checkMember}. */
   leaveLite(group: string, clientId: string): void
@@ -177,6 +178,8 @@ export interface Route {
   readonly isDeniedIfForwarded: boolean
   /** Of all brokers that this one has met, whatever their topics. */
   readonly places: readonly Place[]
+  /** The brokers of the topic that are down, if it may have message groups. @default none */
+  readonly absentNames?: readonly string[]
 }
 
 /** Where a broker serves gRPC. */

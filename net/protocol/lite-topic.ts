@@ -4,6 +4,7 @@
  * (200074), GET_PARENT_TOPIC_INFO (200075), GET_LITE_TOPIC_INFO (200076), GET_LITE_CLIENT_INFO
  * (200077), GET_LITE_GROUP_INFO (200078), TRIGGER_LITE_DISPATCH (200079).
  */
+import { systemClock } from '../../engine/base/real-timers.ts'
 import { optional, required, withDefault } from './header-table.ts'
 import {
   boolean,
@@ -68,8 +69,30 @@ const LiteSubscriptionChange = object({
   /** Only for `PARTIAL_ADD`. */
   offsetOption: optionalMember(OffsetOption),
   topic: text,
+  /** See {@link nextLiteVersion}. Apache's clients and proxy send none, or 0. */
+  version: optionalMember(int64),
 })
 export type LiteSubscriptionChange = ShapeOf<typeof LiteSubscriptionChange>
+
+/**
+ * How a change reaches a broker: `once`; `repeatedly`, since a gRPC client may send it to several
+ * brokers that all forward it; or `late`, after the client has had its response.
+ */
+export type LiteArrival = 'once' | 'repeatedly' | 'late'
+
+let lastVersion = 0
+
+/**
+ * A version by which all brokers order simultaneous subscriptions to a name alike: the time in
+ * microseconds, but above all earlier results and `seen`.
+ */
+export function nextLiteVersion(seen = 0): number {
+  lastVersion = Math.max(systemClock() * 1000, lastVersion + 1, seen + 1)
+  return lastVersion
+}
+
+/** Replicas and restarts keep the subscriptions of a client for this time after its last request. */
+export const LITE_KEPT_MS = 120_000
 
 /** Java: LiteSubscriptionCtlRequestBody. */
 export const LiteSubscriptionBody = object({ subscriptionSet: list(LiteSubscriptionChange) })

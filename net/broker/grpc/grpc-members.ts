@@ -12,7 +12,7 @@ import {
   EXPRESSION_TYPE_SQL92,
   EXPRESSION_TYPE_TAG,
 } from '../../protocol/heartbeat.ts'
-import type { LiteSubscriptionChange } from '../../protocol/lite-topic.ts'
+import type { LiteArrival, LiteSubscriptionChange } from '../../protocol/lite-topic.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import type { GroupRetryPolicy } from '../../protocol/subscription-group.ts'
 import { REMOTING_VERSION } from '../../remoting/remoting-command.ts'
@@ -90,6 +90,7 @@ export async function subscribeLite(
   caller: GrpcCaller,
   change: LiteSubscriptionChange,
   onEvicted: (liteTopic: string) => void,
+  arrival: LiteArrival,
 ): Promise<void> {
   const { group, topic } = change
   if (!parts.config.enableLmq) throw liteUnsupported()
@@ -102,7 +103,7 @@ export async function subscribeLite(
   }
   const lite = parts.lite()
   if (lite === undefined) throw notLeading()
-  await lite.change(change, onEvicted)
+  await lite.change(change, onEvicted, arrival)
 }
 
 /** A consumer of the wrong kind for its group would wait without an error. */

@@ -129,6 +129,7 @@ export class GrpcRoutes {
       mode: config.grpcRoutes === 'auto' ? ofStore : config.grpcRoutes,
       isHostCertified: tls.server?.files.covers(config.brokerIP1) === true,
       brokers: needsOwnAddresses ? brokers : live,
+      absentNames: brokers.filter(({ isAbsent }) => isAbsent).map(({ name }) => name),
       messageTypes: acceptedTypesOf(layout),
       isFifo:
         group !== undefined &&

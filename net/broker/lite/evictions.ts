@@ -1,14 +1,14 @@
 /**
  * The lite topics from which clients of exclusive groups were evicted, in
  * `agena/lite-evictions.json`. Node.js and Python ignore the notice, and go on repeating these
- * names. The next master knows no subscriptions, and would give a name to whoever repeats it first.
+ * names. A next master that lacks the subscriptions would give a name to whoever repeats it first.
  */
 import type { Logger } from '../../../engine/base/logger.ts'
 import { type JsonShape, list, text } from '../../protocol/json-shape.ts'
 import { ProgressMap } from '../base/progress-map.ts'
 
 const NameList = list(text)
-const NameSet: JsonShape<Set<string>> = {
+export const NameSet: JsonShape<Set<string>> = {
   read: (...input) => new Set(NameList.read(...input)),
   write: (names) => NameList.write([...names]),
 }
@@ -16,6 +16,12 @@ const NO_NAMES: ReadonlySet<string> = new Set()
 
 export function clientKeyOf(group: string, clientId: string): string {
   return `${group}@${clientId}`
+}
+
+/** The name of a group has no `@`. */
+export function groupAndClientOf(key: string): readonly [group: string, clientId: string] {
+  const at = key.indexOf('@')
+  return [key.slice(0, at), key.slice(at + 1)]
 }
 
 /** By {@link clientKeyOf}. The oldest name comes first. */

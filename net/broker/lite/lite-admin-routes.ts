@@ -31,6 +31,7 @@ import type { Topic } from '../topics/topic.ts'
 import { isLiteTopic } from '../topics/topic-attributes.ts'
 import type { TopicConfigs } from '../topics/topic-configs.ts'
 import { checkBinding, checkParent, knownGroup, liteDisabled } from './lite-consumers.ts'
+import { seenMsOf } from './lite-group.ts'
 import type { LiteLags, LiteLagsParts } from './lite-lags.ts'
 
 /** A time or a count that does not exist. */
@@ -120,7 +121,7 @@ function clientInfo(parts: LiteAdminParts, fields: Fields): Buffer {
   const timeOf = (ms: number | undefined) =>
     ms === undefined ? NONE : Math.round(systemClock() - performance.now() + ms)
   return encodeBody(LiteClientInfo, {
-    lastAccessTime: timeOf(client && Math.max(client.syncedMs, client.poppedMs ?? 0)),
+    lastAccessTime: timeOf(client && seenMsOf(client)),
     lastConsumeTime: timeOf(client?.poppedMs),
     liteTopicCount: client?.names.size ?? NONE,
     liteTopicSet: [...(client?.names ?? [])].slice(0, Math.min(maxCount, LISTED_NAMES_MAX)),

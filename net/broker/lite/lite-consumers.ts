@@ -1,14 +1,17 @@
 /**
- * The subscriptions to lite topics on a master, for both protocols. They are only in memory:
- * clients repeat them every 30 s. Deliveries and offsets are those of orderly POP.
+ * The subscriptions to lite topics on a master, for both protocols. Clients repeat them every 30 s,
+ * and the next master starts with them. Deliveries and offsets are those of orderly POP.
  *
  *     write, acknowledgement, timeout, reset ─▶ groups of the parent ─▶ ready sets ─▶ waiting pops
  */
-import { performance } from '../../../engine/base/real-timers.ts'
+import type { Logger } from '../../../engine/base/logger.ts'
+import { performance, systemClock } from '../../../engine/base/real-timers.ts'
 import { flawOfLiteTopic, lightNameOf, liteTopicOf } from '../../../engine/format/light-names.ts'
 import type { LightQueues } from '../../../workers/streams/light-queues.ts'
 import {
   LITE_ACTIONS,
+  LITE_KEPT_MS,
+  type LiteArrival,
   type LiteSubscriptionChange,
   OFFSET_POLICY,
   type OffsetOption,
@@ -32,19 +35,28 @@ import type { SubscriptionGroups } from '../subscriptions/subscription-groups.ts
 import type { Topic } from '../topics/topic.ts'
 import { isLiteTopic } from '../topics/topic-attributes.ts'
 import type { TopicConfigs } from '../topics/topic-configs.ts'
-import type { Evictions } from './evictions.ts'
+import { Evictions, groupAndClientOf } from './evictions.ts'
 import { LiteGroup, type LiteGroupParts, type Subscriber } from './lite-group.ts'
+import { SavedSubscriptions } from './saved-subscriptions.ts'
 
 const CLIENT_ID_LENGTH_MAX = 256
 const CLIENT_COUNT_MAX = 100_000
 
-export interface LiteConsumersParts {
+/** Brokers of all roles have them. */
+export type LiteTables = Pick<LiteGroupParts, 'evictions' | 'subscriptions'>
+
+/** @throws {ConfigFileError} `BROKER_TABLE_UNREADABLE` */
+export function openLiteTables(work: string, logger: Logger): LiteTables {
+  const evictions = new Evictions(work, logger)
+  return { evictions, subscriptions: new SavedSubscriptions(work, logger) }
+}
+
+export interface LiteConsumersParts extends LiteTables {
   readonly config: Pick<BrokerConfig, 'liteSubscriptionCountMax' | 'liteSubscriptionTimeoutMs'>
   readonly light: LightQueues
   readonly topics: TopicConfigs
   readonly groups: SubscriptionGroups
   readonly offsets: ConsumerOffsets
-  readonly evictions: Evictions
   readonly durability: Pick<Durability, 'whenProgressCopied'>
   /** Set if a controller elects the master. */
   readonly member?: object | undefined
@@ -81,6 +93,7 @@ export class LiteConsumers implements Capability {
         },
       }),
     ]
+    this.#restore()
   }
 
   /** Undefined for a group without clients. */
@@ -112,7 +125,11 @@ export class LiteConsumers implements Capability {
    * @throws {BrokerError} as {@link checkBinding}; LITE_SUBSCRIPTION_QUOTA_EXCEEDED;
    *   ILLEGAL_OPERATION for a name in a wildcard group
    */
-  async change(change: LiteSubscriptionChange, onEvicted: Subscriber['onEvicted']): Promise<void> {
+  async change(
+    change: LiteSubscriptionChange,
+    onEvicted: Subscriber['onEvicted'],
+    arrival: LiteArrival = 'once',
+  ): Promise<void> {
     const { durability, evictions, light, member } = this.#parts
     const { action, offsetOption } = change
     if (action === 'COMPLETE_REMOVE') return this.leave(change.group, change.clientId)
@@ -125,7 +142,7 @@ export class LiteConsumers implements Capability {
     }
     while (!light.isReady) await light.streams.whenReady()
     const { count } = evictions.journal
-    this.#apply(change, names, offsets, onEvicted)
+    this.#apply(change, names, offsets, onEvicted, arrival)
     // The client repeats its names after a failover, but not their start, or whom it has evicted.
     const mayHaveEvicted = action === 'PARTIAL_ADD' && evictions.journal.count > count
     if (member === undefined || (offsets.size === 0 && !mayHaveEvicted)) return
@@ -139,7 +156,7 @@ export class LiteConsumers implements Capability {
   }
 
   everySecond(nowMs: number): void {
-    const { config, evictions } = this.#parts
+    const { config, evictions, subscriptions } = this.#parts
     const timeoutMs = config.liteSubscriptionTimeoutMs
     for (const group of this.#groups.values()) {
       group.expire(nowMs, timeoutMs)
@@ -148,17 +165,38 @@ export class LiteConsumers implements Capability {
     if (nowMs - (this.#openedMs ?? nowMs) > timeoutMs) this.#forgetAbsentClients()
     if (evictions.journal.count > this.#savedCount) void evictions.save()
     this.#savedCount = evictions.journal.count
+    if (subscriptions.hasRemovals) void subscriptions.save()
   }
 
   close(): void {
     for (const unlisten of this.#unlisten) unlisten()
   }
 
+  /** Takes over the clients of the last master. Those that it has not seen lately may have changed. */
+  #restore(): void {
+    const { config, evictions, groups, subscriptions } = this.#parts
+    for (const [key, { names, seenAtMs }] of subscriptions.takeAll()) {
+      const [groupName, clientId] = groupAndClientOf(key)
+      const settings = groups.get(groupName)
+      const parent = boundTopicOf(settings)
+      const ageMs = Math.max(0, systemClock() - seenAtMs)
+      if (ageMs >= Math.min(LITE_KEPT_MS, config.liteSubscriptionTimeoutMs)) continue
+      if (settings === undefined || parent === undefined || isWildcardGroup(settings)) continue
+      const group = this.#open(settings, parent)
+      const client = group.enter(clientId)
+      client.syncedMs -= ageMs
+      const lost = evictions.of(key)
+      const isKept = (name: string) => liteTopicOf(name)?.parent === parent && !lost.has(name)
+      group.restore(client, [...names].filter(isKept))
+    }
+  }
+
   #apply(
-    { action, clientId, group: groupName, topic }: LiteSubscriptionChange,
+    { action, clientId, group: groupName, topic, version = 0 }: LiteSubscriptionChange,
     names: ReadonlySet<string>,
     offsets: ReadonlyMap<string, number | undefined>,
     onEvicted: Subscriber['onEvicted'],
+    arrival: LiteArrival,
   ): void {
     const config = checkBinding(this.#parts, groupName, topic)
     const rules = liteRulesOf(config)
@@ -182,14 +220,16 @@ export class LiteConsumers implements Capability {
       const added = [...names].filter((name) => !client.names.has(name))
       const isNew = (name: string) => !rules.isExclusive || group.subscribersOf(name).length === 0
       this.#checkQuotas(rules.quota, client.names.size, added.length, added.filter(isNew).length)
-      for (const name of added) group.add(client, name, rules, offsets.get(name))
+      for (const name of names) {
+        group.add(client, name, rules, { offset: offsets.get(name), version, arrival })
+      }
       for (const name of added) this.#claim(group, name)
     }
   }
 
   /**
    * Gives a subscribing group an offset before its first pop. Retention keeps and counts messages
-   * by offsets, which replicas have too, whereas subscriptions are only in the master's memory.
+   * by offsets, which outlast the subscriptions.
    */
   #claim(group: LiteGroup, name: string, id = this.#parts.light.idOf(name)): void {
     const { light, offsets } = this.#parts

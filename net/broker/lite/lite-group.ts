@@ -4,28 +4,40 @@
  *
  *     request            in a shared group       in an exclusive group
  *     adds a name        subscribes              also evicts the other subscriber
- *     repeats its set    subscribes to each      except to those of others, and those that it lost
+ *     repeats its set    subscribes to each      except to those of others
+ *
+ * Simultaneous adds reach brokers in different orders. In such a contest the higher version wins,
+ * or each broker could evict another client, and both would drop the name.
  */
-import { performance } from '../../../engine/base/real-timers.ts'
+import { performance, setTimeout, systemClock } from '../../../engine/base/real-timers.ts'
 import { liteTopicOf } from '../../../engine/format/light-names.ts'
 import type { LightQueues } from '../../../workers/streams/light-queues.ts'
+import type { LiteArrival } from '../../protocol/lite-topic.ts'
 import type { ConsumerOffsets } from '../offsets/consumer-offsets.ts'
 import type { PopService } from '../pop/pop-service.ts'
 import type { LiteRules } from '../subscriptions/group-attributes.ts'
 import { clientKeyOf, type Evictions } from './evictions.ts'
 import { ReadySet, WildcardSet } from './ready-set.ts'
+import type { SavedSubscriptions } from './saved-subscriptions.ts'
 
 /**
  * A client changes its own set after the response. A repetition that it sends until then lacks the
  * change, and must not undo it.
  */
 export const CROSSING_MS = 5_000
+/** Adds that arrive within this time count as simultaneous. Others win whatever the clocks say. */
+export const CONTEST_MS = 1_000
+/** A client with evictions of an earlier master waits this long for its successors to return. */
+const SUCCESSOR_MS = 60_000
+/** The saved time of a client's last request lags by about this much. */
+const SEEN_STEP_MS = 20_000
 const NOBODY: readonly Subscriber[] = []
 
 export interface LiteGroupParts {
   readonly light: LightQueues
   readonly offsets: ConsumerOffsets
   readonly evictions: Evictions
+  readonly subscriptions: SavedSubscriptions
   readonly pops: Pick<PopService, 'isLightReady' | 'moveLight'>
   /** Of all groups. */
   readonly totals: { clientCount: number; subscriptionCount: number }
@@ -38,11 +50,31 @@ export interface Subscriber {
   readonly key: string
   readonly ready: ReadySet
   readonly names: Set<string>
-  /** When it has added or removed names within {@link CROSSING_MS}. The oldest comes first. */
+  /** When it has added, removed or lost names within {@link CROSSING_MS}. The oldest comes first. */
   readonly changes: Map<string, number>
   syncedMs: number
   poppedMs: number | undefined
+  /** The last of those two that {@link SavedSubscriptions} has. */
+  savedMs: number
+  /** Until then, its repetitions bring back no name that it has lost. */
+  readonly barredUntilMs: number
   onEvicted: ((liteTopic: string) => void) | undefined
+}
+
+/** A client's request for a name. */
+export interface Claim {
+  /** Where the group starts; undefined for its offset. */
+  readonly offset: number | undefined
+  /** 0 for none. */
+  readonly version: number
+  readonly arrival: LiteArrival
+}
+
+/** The last add that has won a name. */
+interface Contest {
+  readonly holder: Subscriber
+  readonly version: number
+  readonly untilMs: number
 }
 
 export class LiteGroup {
@@ -53,6 +85,8 @@ export class LiteGroup {
   readonly clients: Map<string, Subscriber> = new Map()
   readonly #parts: LiteGroupParts
   readonly #byName = new Map<string, readonly Subscriber[]>()
+  /** By name. The oldest comes first. */
+  readonly #contests = new Map<string, Contest>()
 
   constructor(parts: LiteGroupParts, name: string, parent: string, isWildcard: boolean) {
     const { light, offsets } = parts
@@ -75,14 +109,18 @@ export class LiteGroup {
   }
 
   enter(clientId: string): Subscriber {
+    const key = clientKeyOf(this.name, clientId)
+    const nowMs = performance.now()
     const client: Subscriber = {
       clientId,
-      key: clientKeyOf(this.name, clientId),
+      key,
       ready: this.wildcard ?? new ReadySet(this.#parts.light),
       names: new Set(),
       changes: new Map(),
-      syncedMs: performance.now(),
+      syncedMs: nowMs,
       poppedMs: undefined,
+      savedMs: nowMs,
+      barredUntilMs: this.#parts.evictions.of(key).size > 0 ? nowMs + SUCCESSOR_MS : 0,
       onEvicted: undefined,
     }
     this.clients.set(clientId, client)
@@ -101,16 +139,23 @@ export class LiteGroup {
   }
 
   /** A repetition changes nothing: behind several addresses, a request arrives more than once. */
-  add(client: Subscriber, name: string, rules: LiteRules, offset: number | undefined): void {
+  add(client: Subscriber, name: string, rules: LiteRules, claim: Claim): void {
+    const contest = this.#contestFor(name)
+    if (contest !== undefined && losesTo(contest, client, claim)) {
+      this.#evict(client, name, rules, claim.arrival, true)
+      return
+    }
+    if (rules.isExclusive) {
+      const version = Math.max(claim.version, contest?.holder === client ? contest.version : 0)
+      this.#contests.delete(name)
+      this.#contests.set(name, { holder: client, version, untilMs: performance.now() + CONTEST_MS })
+    }
     if (client.names.has(name)) return
     const evicted = rules.isExclusive ? this.subscribersOf(name) : NOBODY
-    const start = offset ?? (evicted.length > 0 && rules.resetsAtEviction ? 0 : undefined)
+    const start = claim.offset ?? (evicted.length > 0 && rules.resetsAtEviction ? 0 : undefined)
     if (start !== undefined) this.#parts.pops.moveLight(this.name, name, start)
-    for (const other of evicted) {
-      this.#unlink(other, name)
-      this.#parts.evictions.add(other.key, name, rules.quota)
-      other.onEvicted?.(liteTopicOf(name)!.liteTopic)
-    }
+    for (const other of evicted)
+      this.#evict(other, name, rules, claim.arrival, contest !== undefined)
     noteChange(client, name)
     this.#link(client, name)
   }
@@ -132,8 +177,9 @@ export class LiteGroup {
     if (!rules.isExclusive) evictions.removeClient(key)
     const lost = evictions.of(key)
     for (const name of lost) if (!names.has(name) && !changes.has(name)) evictions.remove(key, name)
+    const isBarred = performance.now() < client.barredUntilMs
     return [...names].filter((name) => {
-      if (client.names.has(name) || changes.has(name) || lost.has(name)) return false
+      if (client.names.has(name) || changes.has(name) || (isBarred && lost.has(name))) return false
       return !rules.isExclusive || !this.#byName.has(name)
     })
   }
@@ -166,17 +212,53 @@ export class LiteGroup {
     for (const { names, ready } of this.clients.values()) for (const name of names) ready.add(name)
   }
 
-  /** Ends the subscriptions that were not repeated in time, and forgets silent clients. */
+  /** Forgets silent clients. One that only pops stays: its repetitions may go to a dead address. */
   expire(nowMs: number, timeoutMs: number): void {
+    for (const [name, { untilMs }] of this.#contests) {
+      if (nowMs < untilMs) break
+      this.#contests.delete(name)
+    }
     for (const client of this.clients.values()) {
       for (const [name, changedMs] of client.changes) {
         if (nowMs - changedMs < CROSSING_MS) break
         client.changes.delete(name)
       }
-      if (nowMs - client.syncedMs < timeoutMs) continue
-      if (nowMs - (client.poppedMs ?? client.syncedMs) >= timeoutMs) this.leave(client)
-      else for (const name of client.names) this.#unlink(client, name)
+      const seenMs = seenMsOf(client)
+      if (nowMs - seenMs >= timeoutMs) this.leave(client)
+      else if (seenMs - client.savedMs >= Math.min(SEEN_STEP_MS, timeoutMs / 4)) this.#save(client)
     }
+  }
+
+  #contestFor(name: string): Contest | undefined {
+    const contest = this.#contests.get(name)
+    const isOpen = contest?.holder.names.has(name) === true && performance.now() < contest.untilMs
+    return isOpen ? contest : undefined
+  }
+
+  /** @param isContested whether another copy of the client's add may yet win */
+  #evict(
+    client: Subscriber,
+    name: string,
+    rules: LiteRules,
+    how: LiteArrival,
+    isContested: boolean,
+  ): void {
+    if (client.names.has(name)) this.#unlink(client, name)
+    noteChange(client, name)
+    this.#parts.evictions.add(client.key, name, rules.quota)
+    const notify = () => {
+      if (!client.names.has(name)) client.onEvicted?.(liteTopicOf(name)!.liteTopic)
+    }
+    // The brokers that got a late change in time have sent the notice, if it was due.
+    if (how === 'late') return
+    if (how === 'repeatedly' && isContested) setTimeout(notify, CONTEST_MS).unref()
+    else notify()
+  }
+
+  #save(client: Subscriber): void {
+    client.savedMs = seenMsOf(client)
+    const seenAtMs = Math.round(systemClock() - performance.now() + client.savedMs)
+    this.#parts.subscriptions.put(client.key, { names: client.names, seenAtMs })
   }
 
   /** After a rebuild of the streams, {@link announceAll} follows. */
@@ -190,6 +272,7 @@ export class LiteGroup {
     this.#parts.evictions.remove(client.key, name)
     this.#byName.set(name, this.subscribersOf(name).concat(client))
     this.#parts.totals.subscriptionCount += 1
+    this.#save(client)
     if (this.#isReady(name)) client.ready.add(name)
   }
 
@@ -200,7 +283,18 @@ export class LiteGroup {
     client.names.delete(name)
     client.ready.delete(name)
     this.#parts.totals.subscriptionCount -= 1
+    this.#parts.subscriptions.hasRemovals = true
+    this.#save(client)
   }
+}
+
+export function seenMsOf({ poppedMs, syncedMs }: Subscriber): number {
+  return Math.max(syncedMs, poppedMs ?? syncedMs)
+}
+
+function losesTo({ holder, version }: Contest, client: Subscriber, claim: Claim): boolean {
+  if (holder === client || claim.version === 0) return false
+  return claim.version < version || (claim.version === version && client.key < holder.key)
 }
 
 function noteChange({ changes }: Subscriber, name: string): void {

@@ -1,15 +1,15 @@
 /**
- * The lite topics of one consumer, and its subscriptions at the brokers of their parent. Brokers
- * keep those in memory. So each gets the whole set before the first pop, after a lost connection,
- * and at an interval. RocketMQ: `LiteSubscriptionService` of its proxy.
+ * The lite topics of one consumer, and its subscriptions at the brokers of their parent. A broker
+ * may lose those. So each gets the whole set before the first pop, after a lost connection, and at
+ * an interval. One that hangs holds up no other. RocketMQ: `LiteSubscriptionService` of its proxy.
  */
 import { types } from 'node:util'
 import { SerialTasks } from '../../../engine/base/serial-tasks.ts'
-import { flawOfLiteTopic } from '../../../engine/format/light-names.ts'
+import { flawOfLiteTopic, lightNameOf } from '../../../engine/format/light-names.ts'
 import { encodeBody } from '../../protocol/json-shape.ts'
 import {
-  type LITE_ACTIONS,
   LiteSubscriptionBody,
+  nextLiteVersion,
   OFFSET_POLICY,
   type OffsetOption,
 } from '../../protocol/lite-topic.ts'
@@ -19,10 +19,12 @@ import type { ClientInstance } from '../instance/client-instance.ts'
 import { describeGiven, itemsOf } from '../instance/given-values.ts'
 import { invalidOption } from '../instance/option-merge.ts'
 import { PeriodicTask } from '../instance/periodic-task.ts'
+import { QueueOffsets } from '../instance/queue-offsets.ts'
 import { isServerAway } from '../instance/remote-failure.ts'
 import { settledWithin } from '../instance/settled-within.ts'
 import { ClientError } from '../message/client-error.ts'
 import { askMaster } from './master-calls.ts'
+import { type Change, isSilence, SubscribedBroker } from './subscribed-broker.ts'
 
 /**
  * Where a group continues in a lite topic: at its oldest message, after its newest, at a time, at
@@ -42,12 +44,14 @@ export interface LiteSubscriptionOptions {
   readonly topic: string
 }
 
-type Action = (typeof LITE_ACTIONS)[number]
-
 /** As Apache's clients. A broker forgets a subscription after three minutes. */
 const RENEWAL_MS = 30_000
 /** Longest time that a close waits for the brokers. */
 const LEAVE_MS = 1_000
+/** Time for which a change waits for the other brokers, once one has accepted it. */
+const PATIENCE_MS = 1_000
+/** Pause before a broker that has missed a change gets the whole set. */
+const CATCH_UP_MS = 1_000
 
 export class LiteSubscription {
   readonly topic: string
@@ -55,12 +59,12 @@ export class LiteSubscription {
   onRemoved: (() => void) | undefined
   readonly #options: LiteSubscriptionOptions
   readonly #names = new Set<string>()
-  /** Keeps a whole set from overtaking a change. */
   readonly #changes = new SerialTasks()
   readonly #renewalTask: PeriodicTask
-  /** The brokers that have the set. */
-  readonly #current = new Set<string>()
+  /** By name. Those that have left the route remember the changes that they miss. */
+  readonly #brokers = new Map<string, SubscribedBroker>()
   #brokerNames: ReadonlySet<string> = new Set()
+  readonly #catchUpTask: PeriodicTask
   /** A member of a wildcard group never has any, and gets all. */
   #hasHadNames = false
   /** The response code with which the last change has failed. Its caller has reported that. */
@@ -74,7 +78,14 @@ export class LiteSubscription {
       name: 'renewal of lite subscriptions',
       intervalMs: RENEWAL_MS,
       log: options.instance.log,
-      run: () => this.#change(() => this.#tellAll('COMPLETE_ADD', this.names)),
+      run: () => this.#syncAll(this.#assigned),
+    })
+    this.#catchUpTask = new PeriodicTask({
+      name: 'repetition of lite subscriptions',
+      intervalMs: RENEWAL_MS,
+      spacingMs: CATCH_UP_MS,
+      log: options.instance.log,
+      run: () => this.#syncAll(this.#assigned.filter(({ isSilent }) => isSilent)),
     })
   }
 
@@ -89,24 +100,26 @@ export class LiteSubscription {
 
   assign(brokerNames: ReadonlySet<string>): void {
     this.#brokerNames = brokerNames
-    for (const name of this.#current) if (!brokerNames.has(name)) this.doubt(name)
+    for (const name of this.#brokers.keys()) if (!brokerNames.has(name)) this.doubt(name)
   }
 
   /** A broker may have lost the set. */
   doubt(brokerName: string): void {
-    this.#current.delete(brokerName)
+    this.#brokerOf(brokerName).isCurrent = false
   }
 
   /** Call it before a pop. @throws {ClientError} as any request */
   async ensureAt(brokerName: string): Promise<void> {
-    if (this.#current.has(brokerName)) return
-    await this.#change(() => this.#tell(brokerName, 'COMPLETE_ADD', this.names))
+    const broker = this.#brokerOf(brokerName)
+    if (broker.isCurrent) return
+    if (this.#isClosed) throw closed()
+    await broker.sync()
   }
 
   /** Subscribes to the first names. @throws as {@link add}, also without any */
   async begin(names: readonly string[]): Promise<void> {
     await this.add(names)
-    await this.#change(() => this.#tellAll('COMPLETE_ADD', this.names))
+    await this.#change(() => this.#syncAll(this.#assigned))
   }
 
   /** @throws {ClientError} `CLIENT_SUBSCRIPTION_INVALID`, and as any request. Then none is added */
@@ -119,14 +132,15 @@ export class LiteSubscription {
       if (start !== undefined && this.#brokerNames.size === 0) {
         throw new ClientError('CLIENT_TOPIC_NOT_FOUND', `no broker has the topic ${this.topic}`)
       }
+      const version = this.#brokerNames.size > 1 ? nextLiteVersion() : undefined
       // Their messages may arrive before the response.
       for (const name of added) this.#names.add(name)
       try {
-        await this.#tellAll('PARTIAL_ADD', added, start)
+        await this.#tellAll({ action: 'PARTIAL_ADD', names: added, start, version })
         this.#hasHadNames = true
       } catch (error) {
         // Other brokers may have accepted them.
-        await this.#withdraw('PARTIAL_REMOVE', this.#forget(added))
+        await this.#withdraw({ action: 'PARTIAL_REMOVE', names: this.#forget(added) })
         throw error
       }
     })
@@ -137,7 +151,7 @@ export class LiteSubscription {
     const names = checkedNames(given)
     await this.#change(async () => {
       const removed = this.#forget(names)
-      if (removed.length > 0) await this.#tellAll('PARTIAL_REMOVE', removed)
+      if (removed.length > 0) await this.#tellAll({ action: 'PARTIAL_REMOVE', names: removed })
     })
   }
 
@@ -150,18 +164,32 @@ export class LiteSubscription {
   async close(): Promise<void> {
     if (this.#isClosed) return
     this.stop()
-    await settledWithin([this.#changes.run(() => this.#withdraw('COMPLETE_REMOVE', []))], LEAVE_MS)
+    const leave = () => this.#withdraw({ action: 'COMPLETE_REMOVE', names: [] })
+    await settledWithin([this.#changes.run(leave)], LEAVE_MS)
   }
 
   /** Makes no further request. */
   stop(): void {
     this.#isClosed = true
     void this.#renewalTask.stop()
+    void this.#catchUpTask.stop()
+  }
+
+  get #assigned(): SubscribedBroker[] {
+    return [...this.#brokerNames].map((name) => this.#brokerOf(name))
+  }
+
+  #brokerOf(name: string): SubscribedBroker {
+    const broker =
+      this.#brokers.get(name) ??
+      new SubscribedBroker(name, this.#names, (change) => this.#send(name, change))
+    this.#brokers.set(name, broker)
+    return broker
   }
 
   #change(task: () => Promise<void>): Promise<void> {
     if (!this.#isClosed) return this.#changes.run(task)
-    return Promise.reject(new ClientError('CLIENT_CLOSED', 'the consumer is closed'))
+    return Promise.reject(closed())
   }
 
   #forget(names: readonly string[]): readonly string[] {
@@ -171,45 +199,89 @@ export class LiteSubscription {
   }
 
   /** Logs its failure, unless that repeats the last one. */
-  #withdraw(action: Action, names: readonly string[]): Promise<void> {
+  #withdraw(change: Change): Promise<void> {
     const knownCode = this.#rejectedCode
-    return this.#tellAll(action, names).catch((error: unknown) => {
+    return this.#tellAll(change).catch((error: unknown) => {
       if (knownCode !== undefined && this.#rejectedCode === knownCode) return
       this.#options.instance.log.failed('lite', 'unsubscribing from lite topics failed', error)
     })
   }
 
-  /** A broker that is away gets the set later, but would miss a start. */
-  async #tellAll(action: Action, names: readonly string[], start?: OffsetOption): Promise<void> {
-    const calls = [...this.#brokerNames].map((broker) => this.#tell(broker, action, names, start))
-    this.#rejectedCode = undefined
-    for (const result of await Promise.allSettled(calls)) {
-      if (result.status === 'fulfilled') continue
-      if (start === undefined && isServerAway(result.reason)) continue
-      if (result.reason instanceof ClientError) this.#rejectedCode = result.reason.responseCode
-      throw result.reason
-    }
+  #syncAll(brokers: readonly SubscribedBroker[]): Promise<void> {
+    return this.#askAll(brokers, (broker) => broker.sync())
   }
 
-  async #tell(
-    brokerName: string,
-    action: Action,
-    names: readonly string[],
-    offsetOption?: OffsetOption,
+  #tellAll(change: Change): Promise<void> {
+    const brokers = this.#assigned
+    for (const broker of this.#brokers.values()) {
+      if (!brokers.includes(broker)) broker.miss(change)
+    }
+    const insists = brokers.every(({ isSilent }) => isSilent)
+    return this.#askAll(brokers, (broker) => broker.tell(change, insists), change)
+  }
+
+  /** A broker that is silent gets the set later, but would miss a start. */
+  async #askAll(
+    brokers: readonly SubscribedBroker[],
+    ask: (broker: SubscribedBroker) => Promise<void>,
+    change?: Change,
   ): Promise<void> {
+    const accepted: SubscribedBroker[] = []
+    const errors: Error[] = []
+    const pending = new Set(brokers)
+    const calls = brokers.map(async (broker) => {
+      await ask(broker).finally(() => pending.delete(broker))
+      accepted.push(broker)
+    })
+    const ends = calls.map((call) => call.catch((error: Error) => errors.push(error)))
+    await Promise.allSettled([Promise.any(calls)])
+    await settledWithin(
+      ends.filter((_, at) => !brokers[at]!.isSlow),
+      PATIENCE_MS,
+    )
+    for (const broker of pending) broker.isSlow = true
+    const lacksAny = accepted.length < brokers.length
+    const needsAll =
+      change?.start !== undefined && lacksAny && !(await this.#areAt(accepted, change))
+    if (needsAll) await Promise.all(ends)
+    const isExcused = accepted.length > 0 ? isSilence : isServerAway
+    const error = errors.find((one) => !isExcused(one)) ?? (needsAll ? errors[0] : undefined)
+    if (change !== undefined) {
+      this.#rejectedCode = error instanceof ClientError ? error.responseCode : undefined
+    }
+    if (error !== undefined) throw error
+  }
+
+  /** Whether each name of a change has its messages at one of these brokers. */
+  async #areAt(brokers: readonly SubscribedBroker[], { names }: Change): Promise<boolean> {
+    const offsets = new QueueOffsets(this.#options.instance)
+    for (const name of names) {
+      const queue = { topic: lightNameOf(this.topic, name), queueId: 0 }
+      const asked = brokers.map((broker) => offsets.max({ ...queue, brokerName: broker.name }))
+      const ends = await Promise.allSettled(asked)
+      if (!ends.some((end) => end.status === 'fulfilled' && end.value > 0)) return false
+    }
+    return true
+  }
+
+  async #send(brokerName: string, { action, names, start, version }: Change): Promise<void> {
     const { group, instance, topic } = this.#options
     const { clientId } = instance
-    const change = { action, clientId, group, topic, liteTopicSet: [...names], offsetOption }
+    const liteTopicSet = [...names]
+    const change = { action, clientId, group, topic, liteTopicSet, offsetOption: start, version }
     const body = encodeBody(LiteSubscriptionBody, { subscriptionSet: [change] })
     const request = createRequest(RequestCode.LITE_SUBSCRIPTION_CTL, { body })
     try {
       await askMaster(instance, { brokerName, topic }, request)
-      if (action === 'COMPLETE_ADD') this.#current.add(brokerName)
     } catch (error) {
-      this.doubt(brokerName)
+      if (isSilence(error)) this.#catchUpTask.trigger()
       throw error
     }
   }
+}
+
+function closed(): ClientError {
+  return new ClientError('CLIENT_CLOSED', 'the consumer is closed')
 }
 
 function checkedNames(given: unknown): readonly string[] {

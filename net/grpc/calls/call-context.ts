@@ -2,6 +2,7 @@ import type { Clients, Origin } from '../clients/clients.ts'
 import type { MissedResponses } from '../clients/missed-responses.ts'
 import type { TelemetryParts } from '../clients/telemetry-stream.ts'
 import type { Links } from '../forwarding/links.ts'
+import type { MissedChanges } from '../forwarding/missed-changes.ts'
 import type { SpreadClients } from '../forwarding/spread-clients.ts'
 import type { Credentials } from '../operations.ts'
 import type { Call } from '../transport/call.ts'
@@ -12,6 +13,7 @@ export interface ServiceParts extends TelemetryParts {
   readonly brokerEndpoints: BrokerEndpoints
   readonly clients: Clients
   readonly links: Links
+  readonly missedChanges: MissedChanges
   readonly spread: SpreadClients
   readonly missed: MissedResponses
   /** All receives in progress. */

@@ -3,11 +3,12 @@
  * a name. So each of them gets the call.
  */
 
-import { LITE_ACTIONS, type OffsetOption } from '../../protocol/lite-topic.ts'
+import { LITE_ACTIONS, nextLiteVersion, type OffsetOption } from '../../protocol/lite-topic.ts'
 import { traitsOf } from '../clients/client-traits.ts'
 import type { Clients, Origin } from '../clients/clients.ts'
 import type { OfGroup } from '../delivery/requests.ts'
 import { noteOf } from '../forwarding/link.ts'
+import { LATE } from '../forwarding/missed-changes.ts'
 import { TIMEOUT_MS } from '../forwarding/spread-clients.ts'
 import { nameOf } from '../protocol/messages.ts'
 import { Code, OK, type Status } from '../protocol/status.ts'
@@ -20,6 +21,8 @@ type OffsetField = keyof typeof OFFSET_TYPES
 interface SyncRequest extends OfGroup {
   readonly action: number
   liteTopicSet: string[]
+  /** Set by the broker that forwards it. */
+  version: number | null
   readonly offsetOption: (Record<OffsetField, number> & { offsetType?: OffsetField }) | null
 }
 
@@ -32,20 +35,35 @@ export async function syncLiteSubscription(
   request: SyncRequest,
 ): Promise<object> {
   if (isSplit(context, request)) request.liteTopicSet = [request.liteTopicSet.join('')]
+  const isForwarded = noteOf(context.call) !== undefined
+  if (!isForwarded) request.version = nextLiteVersion()
   const own = await subscribeHere(parts, context, request)
-  const isRejection = ({ code }: Status) => code !== Code.OK && !ABSTENTIONS.includes(code)
-  if (isRejection(own) || noteOf(context.call) !== undefined) return { status: own }
-  const others = await subscribeElsewhere(parts, context, request)
-  // An unreachable broker gets the names when the client repeats them, but not their start.
+  if (own === OK && isForwarded) nextLiteVersion(request.version ?? 0)
+  if (isRejection(own) || isForwarded) return { status: own }
+  const { statuses, missedBy } = await subscribeElsewhere(parts, context, request)
+  // A start that is applied later could skip messages.
   const isLost = ({ code }: Status) =>
     code === Code.HA_NOT_AVAILABLE && request.offsetOption !== null
-  const status = others.find((one) => isRejection(one) || isLost(one))
-  return { status: status ?? others.find(({ code }) => code === Code.OK) ?? own }
+  const failure = statuses.find((one) => isRejection(one) || isLost(one))
+  const status = failure ?? statuses.find(({ code }) => code === Code.OK) ?? own
+  if (status.code === Code.OK && isPartial(request)) {
+    const late = { ...request, offsetOption: null }
+    for (const name of missedBy) parts.missedChanges.add(name, context.call, late)
+  }
+  return { status }
+}
+
+function isRejection({ code }: Status): boolean {
+  return code !== Code.OK && !ABSTENTIONS.includes(code)
+}
+
+function isPartial({ action }: SyncRequest): boolean {
+  return LITE_ACTIONS[action]?.startsWith('PARTIAL') === true
 }
 
 async function subscribeHere(
   { broker, clients }: ServiceParts,
-  { address, caller, clientId }: CallContext,
+  { address, call, caller, clientId }: CallContext,
   request: SyncRequest,
 ): Promise<Status> {
   const change = {
@@ -55,28 +73,46 @@ async function subscribeHere(
     topic: nameOf(request.topic),
     liteTopicSet: request.liteTopicSet,
     offsetOption: offsetOptionOf(request),
+    version: request.version ?? undefined,
   }
+  const notifier = notifierOf(clients, { address, caller, clientId })
   try {
-    await broker.subscribeLite(caller, change, notifierOf(clients, { address, caller, clientId }))
+    await broker.subscribeLite(
+      caller,
+      change,
+      notifier,
+      noteOf(call) === LATE ? 'late' : 'repeatedly',
+    )
     return OK
   } catch (error) {
     return broker.statusOf(error)
   }
 }
 
+/** @returns the responses, and the names of the brokers that have not got the change */
 async function subscribeElsewhere(
-  { broker, links }: ServiceParts,
+  { broker, links, missedChanges }: ServiceParts,
   { call, caller }: CallContext,
   request: SyncRequest,
-): Promise<Status[]> {
+): Promise<{ statuses: Status[]; missedBy: string[] }> {
   const { cluster } = broker
   const { group, topic } = request
   const names = { topic: nameOf(topic), plainTopic: topic?.name ?? '', group: nameOf(group) }
-  const { brokers } = await broker.route(caller, names)
-  const asked = brokers
-    .filter(({ isAbsent, name }) => !isAbsent && (name !== cluster.ownName || !cluster.isLeading()))
-    .map(({ name }) => links.ask(name, call, request, { timeoutMs: TIMEOUT_MS }))
-  return (await Promise.all(asked)).flatMap((response) => response?.status ?? [])
+  const { absentNames = [], brokers } = await broker.route(caller, names)
+  const others = brokers.filter(
+    ({ isAbsent, name }) => !isAbsent && (name !== cluster.ownName || !cluster.isLeading()),
+  )
+  const mayFollow = isPartial(request) && request.offsetOption === null
+  const statuses: Status[] = []
+  const missedBy = [...absentNames]
+  const asked = others.map(async ({ name }) => {
+    if (mayFollow && missedChanges.has(name)) return void missedBy.push(name)
+    const response = await links.ask(name, call, request, { timeoutMs: TIMEOUT_MS })
+    if (response !== undefined) statuses.push(response.status)
+    if (response?.status.code === Code.HA_NOT_AVAILABLE) missedBy.push(name)
+  })
+  await Promise.all(asked)
+  return { statuses, missedBy }
 }
 
 function isSplit({ call }: CallContext, { action, liteTopicSet }: SyncRequest): boolean {

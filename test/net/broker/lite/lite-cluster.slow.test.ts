@@ -6,13 +6,17 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { WILDCARD_NAMES_MAX } from '../../../../net/broker/lite/ready-set.ts'
+import { LITE_KEPT_MS } from '../../../../net/protocol/lite-topic.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { ResponseCode } from '../../../../net/protocol/response-code.ts'
 import { freePort } from '../../../../scripts/java/free-ports.ts'
 import { BrokerGroup } from '../../../helpers/broker-group.ts'
+import { BrokerPair } from '../../../helpers/broker-pair.ts'
 import type { Fields } from '../../../helpers/request-of.ts'
 import { RunningStandalone, sendFields } from '../../../helpers/running-standalone.ts'
 import { SecuredBroker } from '../../../helpers/secured-broker.ts'
+import { TestClock } from '../../../helpers/test-clock.ts'
+import { openChats } from '../../client/lite-scenarios.ts'
 import { createTopic } from '../../grpc/broker-setup.ts'
 import { bodiesOf } from '../../grpc/grpc-client.ts'
 import { PopBroker } from '../pop/pop-broker.ts'
@@ -49,6 +53,77 @@ test('offsets, starts and locks outlast a failover', OPTIONS, async () => {
   await after.sync('COMPLETE_ADD', ['ann', 'bo'])
   expect(await after.consume(1)).toEqual(['bo:1'])
   expect(bodiesOf([await after.wokenBy(() => after.ack(held))])).toEqual(['ann:2'])
+})
+
+test('a new master has the subscriptions, except those that have ended', OPTIONS, async () => {
+  await using replicas = await BrokerGroup.start(['enableLmq=true'])
+  const connect = await prepare(replicas, EXCLUSIVE)
+  await (await connect('one').subscribe('ann', 'bo', 'cy')).sync('PARTIAL_REMOVE', ['cy'])
+  // An eviction waits for the replicas.
+  await connect('two').subscribe('bo')
+  await replicas.failOver()
+  const [one, two] = [connect('one'), connect('two')]
+  await one.send('cy:0', 'bo:0', 'ann:0')
+  expect([await one.consume(1), await two.consume(1)]).toEqual([['ann:0'], ['bo:0']])
+  expect(await one.drain()).toEqual([])
+})
+
+test('subscriptions outlast a short outage, and lapse as without it', OPTIONS, async () => {
+  using clock = new TestClock()
+  await using running = await PopBroker.start({ enableLmq: true })
+  const asked = {
+    ask: (code: number, fields: Fields = {}, body?: Buffer) => running.ask(code, fields, body),
+  }
+  await createTopic(asked, 'LITE', { topic })
+  const group = await createLiteGroup(asked, topic)
+  const subscriptionSet = [
+    { action: 'PARTIAL_ADD', clientId: 'c@1', group, topic, liteTopicSet: ['ann'] },
+  ]
+  const subscribe = () =>
+    running.ask(
+      RequestCode.LITE_SUBSCRIPTION_CTL,
+      {},
+      Buffer.from(JSON.stringify({ subscriptionSet })),
+    )
+  const count = async () => {
+    const { body } = await running.ask(RequestCode.GET_BROKER_LITE_INFO, {})
+    return JSON.parse(String(body)).liteSubscriptionCount
+  }
+  const countAfterOutage = async (outageMs: number) => {
+    await running.broker.close()
+    await clock.skip(outageMs)
+    await running.open()
+    return count()
+  }
+  await subscribe()
+  expect([await countAfterOutage(50_000), await countAfterOutage(50_000)]).toEqual([1, 1])
+  await clock.skip(81_000)
+  await expect.poll(count, SOON).toBe(0)
+  await subscribe()
+  expect(await countAfterOutage(LITE_KEPT_MS)).toBe(0)
+})
+
+test('a broker that returns gets the changes that it has missed', OPTIONS, async () => {
+  await using a = await RunningStandalone.start({ enableLmq: true })
+  await using b = new BrokerPair(a.server.nameServerAddress, ['enableLmq=true'])
+  await b.startMaster()
+  const brokers = [a.server.brokerAddress, b.masterAddress]
+  await using chats = await openChats({ nameServer: a.server.nameServerAddress, brokers })
+  const member = new LiteMember(a.server.grpcAddress, chats.group, chats.topic)
+  const namesAtB = async () => {
+    const { clientId } = member.client
+    const fields = { parentTopic: chats.topic, group: chats.group, clientId, maxCount: 10 }
+    const { body } = await b.ask(b.masterAddress, RequestCode.GET_LITE_CLIENT_INFO, fields)
+    return JSON.parse(String(body)).liteTopicSet.map((name: string) => name.split('$')[2])
+  }
+  await member.send(...namesUpTo(8))
+  await member.subscribe('stays', 'leaves')
+  expect(await namesAtB()).toEqual(['stays', 'leaves'])
+  await b.stop('master')
+  expect(await member.sync('PARTIAL_REMOVE', ['leaves'])).toBe('OK')
+  await member.subscribe('joins')
+  await b.startMaster()
+  await expect.poll(namesAtB, SOON).toEqual(['stays', 'joins'])
 })
 
 test('an eviction outlasts a failover', OPTIONS, async () => {

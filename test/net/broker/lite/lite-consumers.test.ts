@@ -4,14 +4,15 @@
  */
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { lightNameOf } from '../../../../engine/format/light-names.ts'
-import { CROSSING_MS } from '../../../../net/broker/lite/lite-group.ts'
+import { CONTEST_MS, CROSSING_MS } from '../../../../net/broker/lite/lite-group.ts'
+import { LATE } from '../../../../net/grpc/forwarding/missed-changes.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { ResponseCode } from '../../../../net/protocol/response-code.ts'
 import type { Fields } from '../../../helpers/request-of.ts'
 import { newName, RunningStandalone } from '../../../helpers/running-standalone.ts'
 import { TestClock } from '../../../helpers/test-clock.ts'
 import { createGroup, createTopic, storedIn } from '../../grpc/broker-setup.ts'
-import { bodiesOf } from '../../grpc/grpc-client.ts'
+import { bodiesOf, receiveRequest, responsesOf } from '../../grpc/grpc-client.ts'
 import { Subscription } from '../pop/pop-broker.ts'
 import { createLiteGroup, EXCLUSIVE, LiteMember, WILDCARD } from './lite-member.ts'
 
@@ -145,14 +146,85 @@ test('an evicted client gets nothing, even if it repeats its set or its receive'
   expect(await stream.next('notifyUnsubscribeLiteCommand')).toEqual({ liteTopic: 'ann' })
   expect(await one.take({ attemptId: 'a' })).toEqual([])
   await other.ack(await other.wokenBy(() => one.ack(held)))
-  await other.client.ask('NotifyClientTermination', { group: { name: group } })
   await clock.skip(CROSSING_MS + 1000)
   await one.sync('COMPLETE_ADD', ['ann'])
   await one.send('ann:2')
-  expect([await one.drain(), await other.drain()]).toEqual([[], []])
+  expect(await one.drain()).toEqual([])
+  await other.client.ask('NotifyClientTermination', { group: { name: group } })
+  expect(await other.drain()).toEqual([])
   await one.subscribe('ann')
   await other.sync('COMPLETE_ADD', ['ann'])
   expect([await other.drain(), await one.drain()]).toEqual([[], ['ann:2']])
+})
+
+test('a client that ignores its eviction gets the name back once it is free', async () => {
+  const { one, other } = await prepare(EXCLUSIVE)
+  await one.subscribe('ann')
+  await (await other.subscribe('ann')).send('ann:0')
+  await other.sync('PARTIAL_REMOVE', ['ann'])
+  await one.sync('COMPLETE_ADD', ['ann'])
+  expect(await one.drain(), 'this repetition may have crossed the notice').toEqual([])
+  await clock.skip(CROSSING_MS + 1000)
+  await one.sync('COMPLETE_ADD', ['ann'])
+  expect(await one.drain()).toEqual(['ann:0'])
+})
+
+/** Sends a subscription as another broker forwards it. */
+function forward({ client, group, topic }: LiteMember, version: number, note = '') {
+  const names = { group: { name: group }, topic: { name: topic }, liteTopicSet: ['ann'] }
+  const language = `BROKER:${Buffer.from(note).toString('base64url')}`
+  return client.ask('SyncLiteSubscription', { ...names, version }, { 'x-mq-language': language })
+}
+
+test.each(['1234', '4321', '2143', '3412', '1342'])(
+  'simultaneous subscriptions have one winner, with their copies in the order %s',
+  async (order) => {
+    const { one, other } = await prepare(EXCLUSIVE)
+    const [lost, won] = [one.introduce(), other.introduce()]
+    await Promise.all([lost.next('settings'), won.next('settings')])
+    await Promise.all(order.split('').map((at) => forward(+at % 2 === 1 ? one : other, +at)))
+    await one.send('ann:0')
+    expect([await one.drain(), await other.drain()]).toEqual([[], ['ann:0']])
+    await clock.skip(2 * CONTEST_MS)
+    await lost.next('notifyUnsubscribeLiteCommand')
+    await other.client.roundTrip()
+    expect(won.responses).toEqual([])
+  },
+)
+
+test('a later subscription wins whatever its version, and a late one sends no notice', async () => {
+  const { one, other } = await prepare(EXCLUSIVE)
+  const stream = one.introduce()
+  await stream.next('settings')
+  await forward(one, 9)
+  await clock.skip(2 * CONTEST_MS)
+  await forward(other, 1, LATE)
+  await one.send('ann:0')
+  expect([await one.drain(), await other.drain(), stream.responses]).toEqual([[], ['ann:0'], []])
+})
+
+test('a client that receives keeps its names without repeating them', async () => {
+  const { one } = await prepare()
+  await one.subscribe('ann')
+  for (let turn = 0; turn < 3; turn += 1) {
+    await clock.skip(20_000)
+    await one.send(`ann:${turn}`)
+    expect(await one.drain()).toEqual([`ann:${turn}`])
+  }
+})
+
+test.each([
+  ['PYTHON', 'ann'],
+  ['JAVA', undefined],
+  [`BROKER:${Buffer.from('lite groups').toString('base64url')}`, 'ann'],
+])('a consumer in %s gets the message group %s', async (language, messageGroup) => {
+  const { group, one, topic } = await prepare()
+  await (await one.subscribe('ann')).send('ann:0')
+  const headers = { 'x-mq-language': language }
+  const call = one.client.start('ReceiveMessage', receiveRequest(group, topic), headers)
+  const [, { message }] = await responsesOf(call)
+  const got = message.systemProperties
+  expect([got.messageGroup, got.liteTopic, got.messageType]).toEqual([messageGroup, 'ann', 'LITE'])
 })
 
 test.each(['exclusive', 'unsubscribe'])(
