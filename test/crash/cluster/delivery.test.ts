@@ -43,10 +43,18 @@ const LITE_REUSED = `
   recover; expire keeps=true; checkDelivery; releaseLite name=bo
   sendLite name=bo count=5; receiveLite; restartAll signal=SIGKILL; checkDelivery`
 
+/** It comes last, since stuck names hold the log. */
+const LITE_STUCK = `
+  stallLite name=failing; stallLite name=slow; passStalledLite; handOver; passStalledLite`
+
 const GIVEN = process.env['AGENA_SCHEDULE']
 const RUNS = [
   { subject: 'message', enableLmq: false, schedule: KEPT + COUNTED },
-  { subject: 'lite message', enableLmq: true, schedule: LITE_KEPT + LITE_COUNTED + LITE_REUSED },
+  {
+    subject: 'lite message',
+    enableLmq: true,
+    schedule: LITE_KEPT + LITE_COUNTED + LITE_REUSED + LITE_STUCK,
+  },
 ].filter(({ enableLmq }) => GIVEN === undefined || enableLmq === GIVEN.includes('Lite'))
 
 const options = { skip: ETCD_MISSING !== '', timeout: 600_000 }

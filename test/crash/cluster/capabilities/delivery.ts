@@ -15,6 +15,7 @@ import { idOf, type TopicModel } from '../model/topic-model.ts'
 import { ADMIN } from '../servers/settings.ts'
 import { TOPICS, type World } from '../world.ts'
 import { LiteDelivery } from './lite-delivery.ts'
+import { LiteIsolation } from './lite-isolation.ts'
 import { sealSegment, whenDeleted } from './retention.ts'
 import { rangesOf, whenDelivered } from './topics.ts'
 
@@ -28,14 +29,18 @@ export function delivery(world: World): Capability {
 export function deliveryWithLiteTopics(world: World): Capability {
   const plain = new Delivery(world)
   const lite = new LiteDelivery(world, () => plain.lostBelow)
-  const finish = () => lite.finish().then(() => plain.finish())
+  const isolation = new LiteIsolation(world)
+  const finish = async () => {
+    for (const part of [isolation, lite, plain]) await part.finish()
+  }
   const checkDelivery = operation({ weight: 1, choices: {}, run: () => finish().then(() => true) })
   return {
-    operations: { ...plain.operations, ...lite.operations, checkDelivery },
+    operations: { ...plain.operations, ...lite.operations, ...isolation.operations, checkDelivery },
     start: () => lite.start(),
     finish,
     report: (member) => lite.report(member),
     exercise: () => lite.exercise(),
+    close: () => isolation.close(),
   }
 }
 
