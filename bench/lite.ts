@@ -12,6 +12,7 @@ import {
   measureBusyNames,
   measureDisabled,
   measureGrpc,
+  measureRelease,
   measureRemoting,
   measureRocketMq,
 } from './lite/cpu-rows.ts'
@@ -31,6 +32,7 @@ const ROWS = [
   { id: 'failover', measure: measureFailover },
   { id: 'expiry', measure: measureExpiry },
   { id: 'disabled', measure: measureDisabled },
+  { id: 'release', measure: measureRelease },
 ] as const
 
 const FULL = {
@@ -77,7 +79,8 @@ const { values: flags } = parseArgs({
   },
 })
 const sizes = flags.quick ? QUICK : FULL
-const possible = ROWS.filter(({ id }) => id !== 'disabled' || flags.release !== undefined)
+const needsRelease = (id: string) => id === 'disabled' || id === 'release'
+const possible = ROWS.filter(({ id }) => !needsRelease(id) || flags.release !== undefined)
 const chosen = flags.rows === undefined ? possible : rowsNamed(possible, flags.rows.split(','))
 if (flags.keep && flags.quick) throw new TypeError('--keep needs a run without --quick')
 const scratch = mkdtempSync(join(tmpdir(), 'agena-bench-lite-'))

@@ -86,7 +86,16 @@ const NOTICED = [
   seconds('delivery pause', 'deliveryPauseMs'),
   seconds('longest delay', 'delayMs'),
 ]
-const CLIENT_COLUMNS = [count('unwanted', EXACT), ...NOTICED]
+/** A client without pauses of its own gets the shortest of the event. */
+const EXTRA_DELAY: Column<ClientFigures> = {
+  ...seconds('delay beyond the send pause', 'delayMs'),
+  of: ({ delayMs, sendPauseMs }, { clients, name }) => {
+    const pausesMs = Object.values(clients).flatMap((one) => one.sendPauseMs ?? [])
+    if (name === 'start' || pausesMs.length === 0) return undefined
+    return Math.round(Math.max(0, delayMs - (sendPauseMs ?? Math.min(...pausesMs))) / 100) / 10
+  },
+}
+const CLIENT_COLUMNS = [count('unwanted', EXACT), ...NOTICED, EXTRA_DELAY]
 
 const BROKER_COLUMNS: readonly Column<BrokerFigures>[] = [
   {

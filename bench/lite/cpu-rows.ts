@@ -84,6 +84,21 @@ export async function measureGrpc(plan: Plan): Promise<Figures> {
   return await interleave(contenders, plan)
 }
 
+/** Lite topics on this build and on another. */
+export async function measureRelease(plan: Plan): Promise<Figures> {
+  const mainPath = join(plan.release!, 'dist/net/cli/main.js')
+  await using own = await LiteBroker.start(plan.scratch)
+  await using release = await LiteBroker.start(plan.scratch, { mainPath })
+  await using ownTraffic = await openTraffic(own, LITE)
+  await using releaseTraffic = await openTraffic(release, LITE)
+  const names = namesOf(plan.fewNameCount)
+  const contenders = {
+    own: { pid: own.pid, names, traffic: ownTraffic },
+    release: { pid: release.pid, names, traffic: releaseTraffic },
+  }
+  return await interleave(contenders, plan)
+}
+
 /** A FIFO topic on brokers without `enableLmq`. Each round starts them anew, for their memory. */
 export async function measureDisabled(plan: Plan): Promise<Figures> {
   const figures: Figures = {}

@@ -60,6 +60,15 @@ const LINES = {
     halves(figures, 'size of the store', 'storeMib', ' MiB'),
     halves(figures, 'size of `agena/streams`', 'streamsMib', ' MiB'),
   ],
+  release: (figures: Figures): Line[] => [
+    compared(
+      figures,
+      'few names, beside the release: CPU per message',
+      ['ownUs', 'releaseUs'],
+      'release',
+      1,
+    ),
+  ],
   disabled: (figures: Figures): Line[] => [
     compared(figures, 'no `enableLmq`: CPU per message', ['ownUs', 'releaseUs'], 'release', 1),
     compared(

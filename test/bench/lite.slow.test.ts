@@ -14,6 +14,7 @@ const ROWS = [
   ['failover', 'many names: pause of sends in a failover'],
   ['expiry', 'expiry of 2,000 names: memory'],
   ['disabled', 'no `enableLmq`: CPU per message'],
+  ['release', 'beside the release: CPU per message'],
 ]
 
 test.runIf(hasProc).each(ROWS)(

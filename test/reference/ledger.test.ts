@@ -65,3 +65,10 @@ test('marks only the figures that are clearly worse than those of the release', 
   expect(text).toContain('9 / 8')
   expect(text.match(/\S+ \/ \S+ !/g)).toEqual(['9 / 2 !'])
 })
+
+test('shows the delay beyond the send pause, also for a client without pauses', () => {
+  const figures = ledgerOf([PLAIN, 'prompt', 12]).figuresOf(WHOLE)
+  const clients = { shop: figures, chats: { ...figures, sendPauseMs: undefined, delayMs: 17_500 } }
+  const events = [{ name: 'kill', isLoad: false, clients, brokers: {} }]
+  expect(comparison({ events, findings: [] })).toMatch(/\| 2 +\|\n.*\| 7\.5 +\|\n/)
+})
