@@ -91,7 +91,7 @@ export function nextLiteVersion(seen = 0): number {
   return lastVersion
 }
 
-/** Replicas and restarts keep the subscriptions of a client for this time after its last request. */
+/** A new master keeps the subscriptions of a client whose last request is at most this old. */
 export const LITE_KEPT_MS = 120_000
 
 /** Java: LiteSubscriptionCtlRequestBody. */

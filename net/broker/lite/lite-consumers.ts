@@ -172,7 +172,7 @@ export class LiteConsumers implements Capability {
     for (const unlisten of this.#unlisten) unlisten()
   }
 
-  /** Takes over the clients of the last master. Those that it has not seen lately may have changed. */
+  /** Takes over the last master's clients, except those whose names may be long out of date. */
   #restore(): void {
     const { config, evictions, groups, subscriptions } = this.#parts
     for (const [key, { names, seenAtMs }] of subscriptions.takeAll()) {

@@ -50,7 +50,7 @@ export interface Subscriber {
   readonly key: string
   readonly ready: ReadySet
   readonly names: Set<string>
-  /** When it has added, removed or lost names within {@link CROSSING_MS}. The oldest comes first. */
+  /** When it has added, removed or lost names within {@link CROSSING_MS}, oldest first. */
   readonly changes: Map<string, number>
   syncedMs: number
   poppedMs: number | undefined

@@ -139,8 +139,8 @@ export class PullAdmission {
    * The filter for a consumer that continues in a queue before its first heartbeat on this
    * connection; undefined if it has to wait for that.
    *
-   * Java's consumer sends one every 30 s. It sends none for a new connection to a host name, or while
-   * another one is under way. As in {@link #takesAll}, it compares tags itself. A filter by
+   * Java's consumer sends one every 30 s. It sends none for a new connection to a host name, or
+   * while another one is under way. As in {@link #takesAll}, it compares tags itself. A filter by
    * properties has to be known from an earlier heartbeat.
    */
   #returningFilter(pull: Pull): { readonly filter: MessageFilter | undefined } | undefined {

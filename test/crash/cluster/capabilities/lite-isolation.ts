@@ -1,4 +1,4 @@
-/** A push consumer of lite topics, some of which are slow or fail. Its other names have to go on. */
+/** A push consumer of lite topics, some of which are slow or fail. The others have to go on. */
 import { type Deferred, deferred } from '../../../../engine/base/deferred.ts'
 import { PushConsumer } from '../../../../net/client/index.ts'
 import { defaultSubscriptionGroup } from '../../../../net/protocol/subscription-group.ts'
