@@ -8,18 +8,22 @@ import { isDiskFull } from '../file/disk-reserve.ts'
 import { replaceBlockFile } from './checked-blocks.ts'
 import { EndsReserve } from './ends-reserve.ts'
 import type { LiveStreams } from './live-streams.ts'
+import { slotsPath } from './slots-file.ts'
 import { type LogBounds, StreamRecovery, tablePath } from './stream-recovery.ts'
 import type { Steps } from './stream-steps.ts'
-import { markColumns, renewTable, type TableMark, TableSnapshot } from './table-file.ts'
+import {
+  markColumns,
+  renewTable,
+  type SavedTable,
+  type TableMark,
+  TableSnapshot,
+} from './table-file.ts'
 import { CorruptStreamFile, UNIT_BYTES } from './unit-files.ts'
 
 /**
- * The table is saved when the log has grown by this many times its size, and by the minimum. That
- * bounds both the replay after a kill and the share of the table in all writes.
+ * The table is saved when the log has grown by its size, and by this minimum. That bounds both the
+ * replay after a kill and the share of the table in all writes.
  */
-const LOG_BYTES_PER_TABLE_BYTE = 3
-/** For a broker's table, whose clients wait for its start. */
-const LOG_BYTES_PER_BROKER_TABLE_BYTE = 1
 const LOG_BYTES_MIN = 32 * MIB
 
 export class StreamKeeper {
@@ -29,6 +33,7 @@ export class StreamKeeper {
   readonly #bounds: LogBounds
   /** Undefined while no saved table fits. */
   #saved: TableMark | undefined
+  #loadedTable: SavedTable | undefined
   /** What {@link prepare} has to begin with. */
   #task: 'load' | 'rebuild' | 'cut' | 'replay' = 'load'
   #cutOffset = 0
@@ -37,9 +42,11 @@ export class StreamKeeper {
   /** The log is about to start here. */
   #trimmedOffset = 0
 
-  constructor(streams: LiveStreams) {
+  /** @param table the saved one, if the caller has loaded it */
+  constructor(streams: LiveStreams, table?: SavedTable) {
     const { log, place } = streams
     this.#streams = streams
+    this.#loadedTable = table
     this.reserve = new EndsReserve(place.files, place.work)
     this.#recovery = new StreamRecovery(streams, this.reserve.files)
     const startOffset = () => Math.max(log.segments.startOffset, this.#trimmedOffset)
@@ -58,8 +65,7 @@ export class StreamKeeper {
     const { table, endOffset, firstUnit, unitsPerFile, isReady } = this.#streams
     const saved = this.#saved
     if (!isReady || saved === undefined || this.#areEndsOwed) return isReady
-    const ratio = table.hasColumns ? LOG_BYTES_PER_BROKER_TABLE_BYTE : LOG_BYTES_PER_TABLE_BYTE
-    const logBytes = Math.max(LOG_BYTES_MIN, ratio * table.sizeBytes)
+    const logBytes = Math.max(LOG_BYTES_MIN, table.sizeBytes)
     // Files of dropped units are deleted only when the saved table does not need them.
     const droppedCount = firstUnit - saved.firstUnit
     const isFreeing = droppedCount >= unitsPerFile && droppedCount * UNIT_BYTES >= table.sizeBytes
@@ -104,8 +110,11 @@ export class StreamKeeper {
     if (isUndoable && this.#recovery.ends.isCurrent) this.#task = 'cut'
   }
 
-  /** Saves table and units, unless they are saved, and deletes the files of dropped units. */
-  *save(): Steps {
+  /**
+   * Saves table and units, unless they are saved, and deletes the files of dropped units.
+   * @param isLast whether the store closes. Only then are the slots worth their writing
+   */
+  *save(isLast = false): Steps {
     const streams = this.#streams
     const { ends } = this.#recovery
     if (streams.isReady && !ends.isCurrent) {
@@ -147,6 +156,7 @@ export class StreamKeeper {
     }
     this.#saved = mark
     yield* units.files.deleteBefore(firstUnit)
+    if (isLast && snapshot.hasSlots) yield* this.#saveSlotsUnlessFull(snapshot)
   }
 
   /**
@@ -183,7 +193,10 @@ export class StreamKeeper {
   *#load(): Steps {
     const { ends } = this.#recovery
     const { startOffset } = this.#bounds
-    this.#saved = yield* this.#recovery.load(this.#bounds)
+    // A load changes the table, so one that fails leaves it to no other.
+    const table = this.#loadedTable
+    this.#loadedTable = undefined
+    this.#saved = yield* this.#recovery.load(this.#bounds, table)
     if (ends.completeOffset !== startOffset) ends.isCurrent = false
     if (this.#saved !== undefined) return
     yield* this.#streams.units.files.deleteBefore(Number.POSITIVE_INFINITY)
@@ -222,6 +235,17 @@ export class StreamKeeper {
     if (!(error instanceof CorruptStreamFile)) throw error
     this.#streams.place.logger.warn(`${error.message}: the streams are rebuilt from the log`)
     this.invalidate()
+  }
+
+  /** They only save time at the next start. */
+  *#saveSlotsUnlessFull(snapshot: TableSnapshot): Steps {
+    const { place } = this.#streams
+    const path = slotsPath(tablePath(place.work))
+    try {
+      yield* replaceBlockFile(place, path, (file) => snapshot.writeSlotsTo(file))
+    } catch (error) {
+      if (!isDiskFull(error)) throw error
+    }
   }
 
   /** After a rebuild, which deletes nothing. Streams have to open on a full disk. */

@@ -14,7 +14,7 @@ import { type StreamEnd, StreamEnds } from './stream-ends.ts'
 import { type StreamIndex, streamsFolder } from './stream-index.ts'
 import { STEP_COUNT, type Steps } from './stream-steps.ts'
 import { createStreamState } from './stream-table.ts'
-import { loadTable, type TableMark } from './table-file.ts'
+import { loadTable, type SavedTable, type TableMark } from './table-file.ts'
 import { CorruptStreamFile } from './unit-files.ts'
 
 /** The part of the log that can be read. Its end may move on. */
@@ -39,13 +39,14 @@ export class StreamRecovery {
 
   /**
    * Prepares a new index for {@link replay}.
+   * @param loaded the saved table. @default it is read from its file
    * @returns the mark of the saved table; undefined when all units are to be built again
    */
-  *load(log: LogBounds): Steps<TableMark | undefined> {
+  *load(log: LogBounds, loaded?: SavedTable): Steps<TableMark | undefined> {
     const index = this.#index
     const { files, work, identity, logger } = index.place
     const { startOffset } = log
-    const saved = yield* loadTable(files, tablePath(work))
+    const saved = loaded ?? (yield* loadTable(files, tablePath(work)))
     yield* this.ends.load()
     if (saved === undefined || saved.mark.storeId !== identity()?.storeId) {
       yield* this.rewind(startOffset)

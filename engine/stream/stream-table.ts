@@ -66,6 +66,14 @@ export interface StreamState {
   milestone: number
 }
 
+/** What finds the rows by their names, and counts them. */
+export interface NameSlots {
+  readonly seed: number
+  readonly parts: readonly Int32Array[]
+  readonly partCounts: Int32Array
+  readonly topicCounts: Int32Array
+}
+
 export function createStreamState(): StreamState {
   return { next: 0, first: 0, head: 0, milestone: 0 }
 }
@@ -93,10 +101,10 @@ export class StreamTable {
   readonly #topicsByName = new Map<string, StreamTopic>()
   readonly #rows: DataView[] = []
   /** Pairs of a hash and an id plus 1, with linear probing. */
-  readonly #parts: Int32Array[]
+  #parts: Int32Array[]
   readonly #partCounts = new Int32Array(1 << PART_BITS)
   /** Nobody can choose names that collide. */
-  readonly #seed = (Math.random() * HIGH_WORD) | 0
+  #seed = (Math.random() * HIGH_WORD) | 0
   readonly #countMax: number
   #count = 0
 
@@ -124,6 +132,12 @@ export class StreamTable {
 
   get hasColumns(): boolean {
     return this.#columns.bytes > 0
+  }
+
+  /** Valid until a stream is added or released. */
+  get slots(): NameSlots {
+    const topicCounts = Int32Array.from(this.topics, ({ count }) => count)
+    return { seed: this.#seed, parts: this.#parts, partCounts: this.#partCounts, topicCounts }
   }
 
   findTopic(name: string): StreamTopic | undefined {
@@ -213,6 +227,16 @@ export class StreamTable {
       if (this.isReleased(id)) this.#offerRow(id)
       else this.#enter(id, this.#hashOf(id))
     }
+  }
+
+  /** Like {@link adoptRows} for all rows, of which none is released, with their saved slots. */
+  adoptSlots(count: number, { seed, parts, partCounts, topicCounts }: NameSlots): void {
+    this.#seed = seed
+    this.#parts = [...parts]
+    this.#partCounts.set(partCounts)
+    for (const topic of this.topics) topic.count = topicCounts[topic.number]!
+    this.#count = count
+    this.#liveCount = count
   }
 
   next(id: number): number {

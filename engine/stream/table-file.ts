@@ -7,8 +7,10 @@
  * generation is ever overwritten.
  */
 import { dataViewOf } from '../base/data-view.ts'
+import { HIGH_WORD } from '../base/units.ts'
 import { type FileSystem, openIfExists } from '../file/file-system.ts'
 import { BLOCK_HEAD_BYTES, BlockFile } from './checked-blocks.ts'
+import { loadSlots, slotsPath, writeSlots } from './slots-file.ts'
 import { type ColumnPages, type SparseColumn, writePages } from './sparse-column.ts'
 import type { Steps } from './stream-steps.ts'
 import {
@@ -52,6 +54,8 @@ interface Header extends TableMark {
   /** Releases that know no columns leave out both. */
   readonly columnCount?: number
   readonly removalOffset?: number
+  /** See `slots-file.ts`. Undefined when the table has no such file. */
+  readonly slotsId?: number | undefined
 }
 
 /** Precedes the pages of a column, as JSON. */
@@ -64,6 +68,7 @@ interface ColumnHeader {
 export class TableSnapshot {
   readonly #table: StreamTable
   readonly #header: Header
+  readonly #version: number
   /** The former states of changed streams, for each page that is still to be written. */
   readonly #former: (Map<number, StreamState> | undefined)[]
   readonly #columns: (readonly [ColumnHeader['name'], ColumnPages])[]
@@ -77,8 +82,22 @@ export class TableSnapshot {
       : []
     const version = hasColumns ? COLUMNS_VERSION : VERSION
     const columnCount = this.#columns.length
-    this.#header = { version, ...mark, count, nameEnd, topics, columnCount, removalOffset }
+    // Few names are hashed at once, and a broker's change all the time.
+    const slotsId = count < PAGE_ROWS || hasColumns ? undefined : (Math.random() * HIGH_WORD) | 0
+    this.#header = { version, ...mark, count, nameEnd, topics, columnCount, removalOffset, slotsId }
+    this.#version = table.version
     this.#former = Array.from({ length: Math.ceil(count / PAGE_ROWS) }, () => new Map())
+  }
+
+  /** Whether {@link writeSlotsTo} is worthwhile, and the table still has the same streams. */
+  get hasSlots(): boolean {
+    const { count, version } = this.#table
+    const isSame = count === this.#header.count && version === this.#version
+    return isSame && this.#header.slotsId !== undefined
+  }
+
+  writeSlotsTo(file: BlockFile): Steps {
+    return writeSlots(file, this.#table, this.#header.slotsId!, () => this.hasSlots)
   }
 
   /** Call it before a stream gets an event or is released. */
@@ -170,19 +189,24 @@ export function* loadTable(files: FileSystem, path: string): Steps<SavedTable | 
   const fd = openIfExists(files, path, 'read')
   if (fd === undefined) return undefined
   try {
-    return yield* readTable(new BlockFile(files, fd), files.exists(path + COLUMNS_SUFFIX))
+    return yield* readTable(files, path, new BlockFile(files, fd))
   } finally {
     files.close(fd)
   }
 }
 
-function* readTable(file: BlockFile, hadColumns: boolean): Steps<SavedTable | undefined> {
+function* readTable(
+  files: FileSystem,
+  path: string,
+  file: BlockFile,
+): Steps<SavedTable | undefined> {
   const header = JSON.parse(file.read()?.toString() ?? '{}') as Header
   const isSuspect = header.version === SUSPECT_VERSION
   if (![SUSPECT_VERSION, VERSION, COLUMNS_VERSION].includes(header.version)) return undefined
-  if (hadColumns && header.columnCount === undefined) return undefined
-  const { count, nameEnd, topics } = header
-  const table = new StreamTable(count)
+  if (header.columnCount === undefined && files.exists(path + COLUMNS_SUFFIX)) return undefined
+  const { count, nameEnd, topics, slotsId } = header
+  const slots = slotsId === undefined ? slotsId : yield* loadSlots(files, slotsPath(path), slotsId)
+  const table = new StreamTable(slots === undefined ? count : 0)
   for (const [name, deletedOffset] of topics) table.addTopic(name, deletedOffset)
   for (let id = 0; id < count; id += PAGE_ROWS) {
     const lengthBytes = Math.min(PAGE_ROWS, count - id) * ROW_BYTES
@@ -200,6 +224,7 @@ function* readTable(file: BlockFile, hadColumns: boolean): Steps<SavedTable | un
   for (let left = header.columnCount ?? 0; left > 0; left -= 1) {
     if (!(yield* readColumn(file, table))) return undefined
   }
+  if (slots !== undefined) table.adoptSlots(count, slots)
   while (table.count < count) {
     table.adoptRows(Math.min(PAGE_ROWS, count - table.count))
     yield

@@ -1,6 +1,7 @@
 /**
- * Starts the threads of a small store when it needs them. A thread takes longer to start than a
- * store to open, so until then its jobs run on the event loop (`local-jobs.ts`).
+ * Starts the threads of a library's store when it needs them. A thread takes longer to start than a
+ * store to open, so until then its jobs run on the event loop (`local-jobs.ts`). That creates no
+ * large files, so a store with those needs the threads from its first write on.
  *
  *   local ──need──▶ threads load, held at a gate ──ready──▶ local jobs end ──▶ gate opens
  *     ▲                         │ fails
@@ -30,14 +31,19 @@ type Setup = Omit<WorkerSetup, 'state'>
 
 /** Starts the jobs of a store: in threads, unless it may never need any. */
 export function startJobs(state: SharedState, setup: Setup, launch: WorkerLaunch): StoreJobs {
+  const isShared = launch.threads === 'shared'
   const isLight =
-    launch.threads === 'shared' &&
-    !hasSharedThreads() &&
+    // A broker has no readers, and its first send must not wait for a thread.
+    (hasLargeFiles(setup) ? setup.hasReaders === true : isShared) &&
+    !(isShared && hasSharedThreads()) &&
     !setup.wasAborted &&
     setup.redoFromOffset === setup.endOffset &&
-    setup.segmentBytes <= LOCAL_SEGMENT_BYTES_MAX &&
     setup.config.segmentPreparation !== 'write'
   return isLight ? new LateThreads(state, setup, launch) : new StoreThreads(state, setup, launch)
+}
+
+function hasLargeFiles({ segmentBytes }: Setup): boolean {
+  return segmentBytes > LOCAL_SEGMENT_BYTES_MAX
 }
 
 class LateThreads implements StoreJobs {
@@ -55,7 +61,7 @@ class LateThreads implements StoreJobs {
   #attempt: Promise<void> | undefined
   /** Set while the last attempt has failed. */
   #retry: NodeJS.Timeout | undefined
-  #mayPrepare = true
+  #mayPrepare: boolean
   #isEnding = false
   #isUnreferenced = false
   #isFlushAlive = true
@@ -64,6 +70,11 @@ class LateThreads implements StoreJobs {
     this.#state = state
     this.#setup = setup
     this.#launch = launch
+    this.#mayPrepare = !hasLargeFiles(setup)
+  }
+
+  get awaitsWrite(): boolean {
+    return this.#threads === undefined && hasLargeFiles(this.#setup)
   }
 
   /** If the jobs cannot start here, the threads wait for the end of the fault, or report it. */
@@ -110,7 +121,7 @@ class LateThreads implements StoreJobs {
     const written = this.#writtenQueues
     for (const queue of queues.slice(0, LOCAL_QUEUES_MAX + 1 - written.size)) written.add(queue)
     const isMuch = writtenOffset - this.#setup.endOffset > LOCAL_BYTES_MAX
-    if (isMuch || written.size > LOCAL_QUEUES_MAX) this.need()
+    if (isMuch || this.awaitsWrite || written.size > LOCAL_QUEUES_MAX) this.need()
   }
 
   need(): void {

@@ -4,7 +4,8 @@
  *
  * A segment is requested when the one before it begins. Only a large second segment is deferred,
  * so that a store with a few messages reserves one. It is requested as soon as the first is
- * filling, a record needs it, or other programs could take its space.
+ * filling, a record needs it, or other programs could take its space. A store whose threads start
+ * with its first write defers its next segment in the same way, at least until that write.
  */
 import { describeError, StoreError } from '../../engine/base/errors.ts'
 import type { Logger } from '../../engine/base/logger.ts'
@@ -55,28 +56,32 @@ export class SegmentAllocator {
   readonly #unflushed: LogSegment[] = []
   /** Start offset of the segment that has to wait for their flush; -1 for none. */
   #postponedOffset = -1
-  /** The only segment of the log, while the request for the second is deferred. */
-  #first: LogSegment | undefined
+  /** The segment whose request is deferred, until the log is written up to `dueOffset`. */
+  #deferred: { readonly startOffset: number; readonly dueOffset: number } | undefined
 
   constructor(parts: SegmentAllocatorParts) {
     this.#parts = parts
   }
 
   /** Requests or defers the segment after the current one, when the store opens. */
-  start(current: LogSegment, { segmentPreparation }: StoreConfig): void {
+  start(current: LogSegment, { segmentPreparation }: StoreConfig, awaitsWrite = false): void {
     const { log } = this.#parts.store
     if (log.hasNextSegment) return
     // Writing a segment full of zeros can take as long as filling one with messages.
     const mayWait = current.sizeBytes >= DEFERRED_BYTES_MIN && segmentPreparation !== 'write'
-    if (!mayWait || log.segments.count > 1) return this.request(current.endOffset)
-    this.#first = current
+    const isSecond = mayWait && log.segments.count === 1
+    const dueOffset = Math.max(
+      isSecond ? current.startOffset + current.sizeBytes * FILLING_RATIO : 0,
+      awaitsWrite ? log.writtenOffset + 1 : 0,
+    )
+    this.#deferred = { startOffset: current.endOffset, dueOffset }
     this.onWritten(log.writtenOffset)
   }
 
   onWritten(writtenOffset: number): void {
-    if (this.#first === undefined) return
-    const { startOffset, sizeBytes } = this.#first
-    if (writtenOffset >= startOffset + sizeBytes * FILLING_RATIO) this.requestDeferred()
+    if (this.#deferred !== undefined && writtenOffset >= this.#deferred.dueOffset) {
+      this.requestDeferred()
+    }
   }
 
   onDiskChecked({ availableBytes }: DiskSpace, { diskFreeBytesMin }: StoreConfig): void {
@@ -85,9 +90,9 @@ export class SegmentAllocator {
   }
 
   requestDeferred(): void {
-    const first = this.#first
-    this.#first = undefined
-    if (first !== undefined) this.request(first.endOffset)
+    const deferred = this.#deferred
+    this.#deferred = undefined
+    if (deferred !== undefined) this.request(deferred.startOffset)
   }
 
   /** Requests the segment that starts at a physical offset. */
@@ -177,7 +182,7 @@ export class SegmentAllocator {
     clearTimeout(this.#timer)
     this.#failedOffset = -1
     this.#postponedOffset = -1
-    this.#first = undefined
+    this.#deferred = undefined
   }
 
   #open(startOffset: number): LogSegment | undefined {

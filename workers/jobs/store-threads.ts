@@ -15,6 +15,8 @@ export type StoreJobs = Pick<StoreThreads, keyof StoreThreads> & {
   onWritten?(writtenOffset: number, queues: readonly object[]): void
   /** For the same: a caller waits for queues or index. */
   need?(): void
+  /** For the same: only threads can create a segment, and the first write starts them. */
+  readonly awaitsWrite?: boolean
 }
 
 /** The threads of a store, which start together and stop in order. */

@@ -26,8 +26,10 @@ import {
   withDefaults,
 } from '../../engine/store/store-options.ts'
 import { assertTierFits } from '../../engine/store/tier-mark.ts'
+import type { SavedTable } from '../../engine/stream/table-file.ts'
 import { recoverAside } from '../recovery/recover-aside.ts'
 import { scanAhead } from '../recovery/scan-log.ts'
+import { loadTableEarly } from '../streams/store-streams.ts'
 import type { ThreadedStoreOptions } from '../threads/threaded-store-options.ts'
 import type { ThreadUse } from '../threads/worker-handle.ts'
 
@@ -49,6 +51,8 @@ export interface StoreStart extends MessageStorePlace {
   readonly scannedRuns: ScannedRuns
   readonly threads: ThreadUse
   readonly isBuildingLimited: boolean
+  /** The saved table of streams, if it was loaded during the recovery. */
+  readonly table: SavedTable | undefined
 }
 
 /** @throws {StoreError} as {@link MessageStore.prepare}; `STORE_OPTION_INVALID` */
@@ -85,10 +89,19 @@ export async function prepareStore(
     throw invalid(`logBytesMax must be at least two segments of ${segmentBytes} bytes`)
   }
   await nextTurn()
+  // Other threads recover the log, and meanwhile this one would be idle.
+  const table = input.wasAborted ? loadTableEarly(prepared.layout.work) : undefined
   const scannedRuns = await scanAhead(input, scan, { logger, onProgress: onScanProgress })
   const threads = size === 'small' ? 'shared' : 'own'
   const recovered = await recoverAside(place, prepared, scannedRuns)
-  return { ...place, prepared: recovered, scannedRuns, threads, isBuildingLimited }
+  return {
+    ...place,
+    prepared: recovered,
+    scannedRuns,
+    threads,
+    isBuildingLimited,
+    table: await table,
+  }
 }
 
 /** The sizes that an existing store has saved, or those that suit a new one. */

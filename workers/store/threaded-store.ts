@@ -24,6 +24,7 @@ import {
   type StoreConfig,
   type StoreOptions,
 } from '../../engine/store/store-options.ts'
+import type { SavedTable } from '../../engine/stream/table-file.ts'
 import { reportBuild } from '../jobs/build-report.ts'
 import { startJobs } from '../jobs/late-threads.ts'
 import { ReputListener } from '../jobs/reput-signals.ts'
@@ -113,24 +114,27 @@ export class ThreadedStore extends Lifecycle {
     const store = new ThreadedStore(start, hasReaders)
     store.holds.add('assembly', { holds: () => !isOwnerReady() })
     try {
+      // Replaying the streams needs no thread, but a tier may know of deleted topics.
+      if (start.table !== undefined && start.config.tier === '') store.useStreams(start.table)
       await store.#threads.ready()
     } catch (error) {
+      await store.streams?.close(false)
       await store.#scrub.close()
       store.#store.close({ isClean: false, lastRecordOffset: -1 })
       throw error
     }
     store.markOpen()
-    await orClose(store, () => store.#startParts())
+    await orClose(store, () => store.#startParts(start.table))
     return store
   }
 
-  async #startParts(): Promise<void> {
+  async #startParts(table: SavedTable | undefined): Promise<void> {
     const { builtCounts, recovered } = this.#store
     await openTier(this, this.#listeners, builtCounts, this.#logger)
     // A failure is logged, and each use tries again.
-    if (hasStreams(this.layout.work)) await this.useStreams().settled()
+    if (hasStreams(this.layout.work)) await this.useStreams(table).settled()
     reportBuild(this.#logger, this, recovered)
-    this.#allocator.start(recovered.segment, this.config)
+    this.#allocator.start(recovered.segment, this.config, this.#threads.awaitsWrite)
     this.retention.start()
   }
 
@@ -280,9 +284,9 @@ export class ThreadedStore extends Lifecycle {
     this.#threads.unref()
   }
 
-  /** @internal The named streams. Their first use loads them. */
-  useStreams(): StoreStreams {
-    this.streams ??= new StoreStreams(this, this.#listeners, this.#threads, this.#logger)
+  /** @internal The named streams. Their first use loads them, beginning with `table` if given. */
+  useStreams(table?: SavedTable): StoreStreams {
+    this.streams ??= new StoreStreams(this, this.#listeners, this.#threads, this.#logger, table)
     return this.streams
   }
 

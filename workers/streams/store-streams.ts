@@ -16,7 +16,9 @@ import { LiveStreams } from '../../engine/stream/live-streams.ts'
 import { streamEndsPath } from '../../engine/stream/stream-ends.ts'
 import { streamsFolder } from '../../engine/stream/stream-index.ts'
 import { StreamKeeper } from '../../engine/stream/stream-keeper.ts'
+import { tablePath } from '../../engine/stream/stream-recovery.ts'
 import type { Steps } from '../../engine/stream/stream-steps.ts'
+import { loadTable, type SavedTable } from '../../engine/stream/table-file.ts'
 import { CorruptStreamFile } from '../../engine/stream/unit-files.ts'
 import { unlessExpired } from '../read/memory-look-up.ts'
 import { isPassing } from '../read/patient-reads.ts'
@@ -32,8 +34,8 @@ export type { StreamPage } from './stream-pages.ts'
 const SAVE_AGAIN_MS = 5_000
 /** Events are small, so the usual checkpoint for each GiB would leave millions to a recovery. */
 const CHECKPOINT_BYTES = 256 * MIB
-/** A broker's clients wait for its recovery, whose time grows with the number of messages. */
-const CHECKPOINT_BROKER_EVENTS = 100_000
+/** The time of a recovery grows with the number of messages. */
+const CHECKPOINT_EVENTS = 100_000
 
 /** The parts of a threaded store that its streams use. */
 interface Store {
@@ -41,6 +43,7 @@ interface Store {
   readonly reads: StoreReader
   readonly layout: { readonly work: string; readonly logFolders: readonly string[] }
   readonly progress: { whenFlushed(offset: number): Promise<void> }
+  wantFlush(offset: number): void
   readonly deletions: { untilOffsetOf(topic: string): number }
 }
 
@@ -53,6 +56,14 @@ export function hasStreams(work: string): boolean {
   return [streamEndsPath(work), streamsFolder(work)].some((path) => nodeFileSystem().exists(path))
 }
 
+/** Loads the saved table before its store is open. After a failure, the streams try and report. */
+export async function loadTableEarly(work: string): Promise<SavedTable | undefined> {
+  const files = nodeFileSystem()
+  const driver = { files, flushLog: () => Promise.resolve(), assertOpen: () => undefined }
+  const [loaded] = await Promise.allSettled([runSteps(loadTable(files, tablePath(work)), driver)])
+  return loaded.status === 'fulfilled' ? loaded.value : undefined
+}
+
 export class StoreStreams extends LiveStreams {
   /** Why the streams are not ready, after an attempt has failed. */
   failure: StoreError | undefined
@@ -61,7 +72,7 @@ export class StoreStreams extends LiveStreams {
   readonly #store: Store
   readonly #listener: Required<StoreListener>
   readonly #threads: Threads
-  readonly #keeper = new StreamKeeper(this)
+  readonly #keeper: StreamKeeper
   readonly #tasks = new SerialTasks()
   readonly #driver: StepDriver
   readonly #pages: PageSource
@@ -73,7 +84,13 @@ export class StoreStreams extends LiveStreams {
   #version = 0
   #isClosed = false
 
-  constructor(store: Store, listener: Required<StoreListener>, threads: Threads, logger: Logger) {
+  constructor(
+    store: Store,
+    listener: Required<StoreListener>,
+    threads: Threads,
+    logger: Logger,
+    table?: SavedTable,
+  ) {
     const files = nodeFileSystem()
     const { log, layout } = store
     const place = {
@@ -85,6 +102,7 @@ export class StoreStreams extends LiveStreams {
       deletedOffsetOf: (topic: string) => store.deletions.untilOffsetOf(topic),
     }
     super(place, log)
+    this.#keeper = new StreamKeeper(this, table)
     this.#store = store
     this.#listener = listener
     this.#threads = threads
@@ -186,7 +204,7 @@ export class StoreStreams extends LiveStreams {
 
   /** @param isClean whether the log is flushed. Then the table is saved, for a fast start. */
   async close(isClean: boolean): Promise<void> {
-    if (isClean && this.isReady) await this.#save()
+    if (isClean && this.isReady) await this.#save(true)
     this.#isClosed = true
     await this.#tasks.settled()
     this.pause()
@@ -269,6 +287,7 @@ export class StoreStreams extends LiveStreams {
       this.#preparing = undefined
       this.#listener.onReady()
     }
+    this.#checkpointUnit = this.units.end
     this.onReset?.()
     this.#reserveSpace()
     this.#saveIfDue()
@@ -285,12 +304,14 @@ export class StoreStreams extends LiveStreams {
   }
 
   #checkpointIfDue(writtenOffset: number): void {
-    const { isReady, table, units } = this
-    const eventCount = isReady && table.hasColumns ? units.end - this.#checkpointUnit : 0
+    const { isReady, units } = this
+    const eventCount = isReady ? units.end - this.#checkpointUnit : 0
     const logBytes = writtenOffset - this.#checkpointOffset
-    if (logBytes < CHECKPOINT_BYTES && eventCount < CHECKPOINT_BROKER_EVENTS) return
+    if (logBytes < CHECKPOINT_BYTES && eventCount < CHECKPOINT_EVENTS) return
     this.#checkpointOffset = writtenOffset
     this.#checkpointUnit = units.end
+    // The checkpoint covers only the flushed log.
+    this.#store.wantFlush(writtenOffset)
     this.#threads.askReput({ kind: 'sync' })
   }
 
@@ -301,9 +322,9 @@ export class StoreStreams extends LiveStreams {
   }
 
   /** Without a newer table, a start only replays more of the log. */
-  async #save(): Promise<void> {
+  async #save(isLast = false): Promise<void> {
     try {
-      await this.#run(this.#keeper.save())
+      await this.#run(this.#keeper.save(isLast))
       this.#saveAfterMs = 0
     } catch (error) {
       this.#saveAfterMs = performance.now() + SAVE_AGAIN_MS

@@ -19,8 +19,14 @@ export type JobSteps = Generator<Sleep | Promise<void> | undefined, void, undefi
 /** A loop reports its own failures. Any other error ends the thread, which its stores notice. */
 export function runSteps(loop: TickWord, steps: JobSteps, { setup, isAlone }: JobStart): void {
   const state = new SharedState(setup.state)
-  if (isAlone) runAlone(steps, state)
-  else void runShared(loop, steps, state, setup.gate)
+  steps.next()
+  const run = async (): Promise<void> => {
+    if (setup.gate !== undefined && !(await new StartGate(setup.gate).pass(loop))) steps.return()
+    if (isAlone) runAlone(steps, state)
+    // A shared thread cannot be terminated for one loop, so that ends itself.
+    else await runInTurn(steps, state, () => state.stopStage === StopStage.ABORT)
+  }
+  void run()
 }
 
 /** Runs a loop that has this thread to itself. */
@@ -28,18 +34,6 @@ function runAlone(steps: JobSteps, state: SharedState): void {
   for (const sleep of steps as Iterable<Sleep | undefined>) {
     if (sleep !== undefined) state.sleep(...sleep)
   }
-}
-
-/** Runs a loop in turn with others. The thread cannot be terminated for it, so it ends itself. */
-async function runShared(
-  loop: TickWord,
-  steps: JobSteps,
-  state: SharedState,
-  gate: SharedArrayBuffer | undefined,
-): Promise<void> {
-  steps.next()
-  if (gate !== undefined && !(await new StartGate(gate).pass(loop))) steps.return()
-  await runInTurn(steps, state, () => state.stopStage === StopStage.ABORT)
 }
 
 /**

@@ -104,7 +104,7 @@ export class SteppedStreams {
   }
 
   close(): void {
-    this.run(this.keeper.save())
+    this.run(this.keeper.save(true))
     this.streams.units.files.close()
     this.stepped.close()
   }

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { DiskReserve } from '../../../engine/file/disk-reserve.ts'
+import { readWholeFile } from '../../../engine/file/file-system.ts'
 import { MemoryDisk } from '../../../engine/file/memory-file-system.ts'
 import { BlockFile } from '../../../engine/stream/checked-blocks.ts'
 import { ChainWalk, isMilestone, skipLinkOf } from '../../../engine/stream/stream-chain.ts'
@@ -50,6 +51,54 @@ describe('the table of streams', () => {
     expect(names.every((name, id) => add(loaded, name) === id)).toBe(true)
     expect(loaded.count).toBe(names.length)
     expect(loaded.read(PAGE_ROWS, createStreamState())).toEqual(before)
+  })
+})
+
+describe('the saved slots of a table', () => {
+  const SLOTS = `${WORK}/streams/slots`
+  const names = Array.from({ length: PAGE_ROWS + 9 }, (_, id) => `s${id}`)
+
+  /** Adds streams and stops. @returns the seed of their hashes */
+  function extend(disk: MemoryDisk, added: readonly string[]): number {
+    const store = new SteppedStreams(disk).prepare()
+    for (const name of added) store.streams.add('T', name)
+    store.stage('U', 'event')
+    store.close()
+    return store.streams.table.slots.seed
+  }
+
+  it.for(['intact', 'missing', 'short', 'corrupt', 'stale'])('may be %s', (state) => {
+    const disk = new MemoryDisk()
+    extend(disk, names.slice(0, -1))
+    const former = readWholeFile(disk, SLOTS)!
+    const seed = extend(disk, names)
+    const fd = disk.open(SLOTS, 'write')
+    if (state === 'short') disk.setLength(fd, former.length - 1)
+    if (state === 'corrupt') disk.write(fd, Buffer.from('flaw'), 0, 4, former.length - 4)
+    if (state === 'stale') disk.write(fd, former, 0, former.length, 0)
+    disk.close(fd)
+    if (state === 'missing') disk.unlink(SLOTS)
+    const { streams } = new SteppedStreams(disk).prepare()
+    expect(streams.table.slots.seed === seed).toBe(state === 'intact')
+    expect(names.map((name) => streams.nameOf(streams.find('T', name)))).toEqual(names)
+    expect([streams.countOf('T'), streams.countOf('U')]).toEqual([names.length, 1])
+    expect([streams.liveCount, streams.add('T', 'new')]).toEqual([
+      names.length + 1,
+      names.length + 1,
+    ])
+  })
+
+  it('do not count when a stream was added while they were written', () => {
+    const disk = new MemoryDisk()
+    const store = new SteppedStreams(disk).prepare()
+    for (const name of names) store.streams.add('T', name)
+    const steps = store.keeper.save(true)
+    while (!disk.exists(`${WORK}/making-slots`)) expect(store.step(steps)).toBe(false)
+    store.streams.add('T', 'late')
+    store.run(steps)
+    const { table } = finish(loadTable(disk, `${WORK}/streams/table`))!
+    expect(table.slots.seed).not.toBe(store.streams.table.slots.seed)
+    expect(add(table, 'late')).toBe(names.length)
   })
 })
 

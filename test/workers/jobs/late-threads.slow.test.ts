@@ -147,6 +147,40 @@ test.for([
   expect(isClean()).toBe(true)
 })
 
+test('a large store gets its threads and its next segment at its first write', async () => {
+  const program = `
+    const index = { indexEntryCount: 1000, indexSlotCount: 10 }
+    const options = { size: 'large', segmentBytes: 9 * 2 ** 20, ...index }
+    const segmentCount = () => fs.readdirSync('store/commitlog').length
+    const event = { ...message, stream: 's', body: 'x'.repeat(3_500_000) }
+    let store = await open(options)
+    const before = [seen.threads, segmentCount()]
+    await store.appendBatch([event, event])
+    await store.close()
+    store = await open(options)
+    const read = [await countOf(store.scan({ topic: 'T', stream: 's' })), segmentCount()]
+    // The first message does not fit into the present segment.
+    await store.append(event)
+    const found = await store.query('T', 'k')
+    await store.close()
+    print({ before, read, found: found.length, threads: seen.threads })`
+  expect(await run(program)).toEqual({ before: [0, 1], read: [2, 1], found: 3, threads: 3 })
+  expect(isClean()).toBe(true)
+})
+
+test('a large store whose threads cannot start keeps its writes, and closes cleanly', async () => {
+  const program = `
+    const options = { size: 'large', flush: 'sync', segmentBytes: 9 * 2 ** 20 }
+    fs.writeFileSync('no-threads', '')
+    const store = await open(options)
+    await store.append({ topic: 'T', body: 'x' })
+    const code = await codeOf(store.query('T', 'k'))
+    await store.close()
+    print([code, await countOf((await open(options)).scan({ topic: 'T' }))])`
+  expect(await run(program)).toEqual(['STORE_WORKER_FAILED', 1])
+  expect(isClean()).toBe(true)
+})
+
 test('after a failed flush, the threads build for readers but never flush again', async () => {
   const program = `
     const store = await open({ flush: 'sync' })

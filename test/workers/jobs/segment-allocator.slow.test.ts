@@ -22,10 +22,10 @@ test('a store with little data has one segment', async () => {
 })
 
 test.each(['async', 'sync'] as const)(
-  'a sixteenth of the first segment brings the second, also after a restart (%s)',
+  'a sixteenth of the first segment brings the second, also at a write after a restart (%s)',
   async (flush) => {
     using folder = temporaryFolder()
-    for (const count of [8, 0]) {
+    for (const count of [8, 1]) {
       await using store = await openStore(folder.path, { segmentBytes, flush })
       for (let at = 0; at < count; at += 1) {
         expect(countIn(folder.path)).toBe(1)
@@ -49,4 +49,13 @@ test('the second segment is reserved at once where free space is scarce', async 
   await using store = await ThreadedStore.open(disk.path, { segmentBytes })
   await until(() => store.log.hasNextSegment)
   expect(countIn(disk.path)).toBe(2)
+})
+
+test('a library that has not written yet also reserves it where free space is scarce', async ({
+  skip,
+}) => {
+  using disk = SmallDisk.mount(400) ?? skip('nothing may be mounted')
+  await using store = await openStore(disk.path, { segmentBytes })
+  await until(() => countIn(disk.path) === 2)
+  expect(store.writtenOffset).toBe(0)
 })
