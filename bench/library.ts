@@ -86,10 +86,14 @@ function takesPart(contender: Contender, { peer, reads }: LibraryRow, round: num
 }
 
 const cwd = PACKAGES_FOLDER
-if (!existsSync(join(cwd, 'node_modules/better-sqlite3/build/Release/better_sqlite3.node'))) {
+if (!existsSync(join(cwd, 'node_modules/lmdb'))) {
   console.error(`npm installs the packages of ${cwd}`)
   const quiet = ['--no-package-lock', '--ignore-scripts', '--no-audit', '--no-fund']
   execFileSync('npm', ['install', ...quiet], { cwd, stdio: 'ignore' })
+}
+const sqlite = join(cwd, 'node_modules/better-sqlite3/build/Release/better_sqlite3.node')
+if (contenders.includes('better-sqlite3') && !existsSync(sqlite)) {
+  console.error('npm builds better-sqlite3')
   execFileSync('npm', ['rebuild', 'better-sqlite3'], { cwd, stdio: 'ignore' })
 }
 const folder = mkdtempSync(join(data, 'agena-bench-library-'))

@@ -21,6 +21,8 @@ export interface LibraryRow {
   readonly batch?: number
   /** Measures reading what was appended. */
   readonly reads?: boolean
+  /** Reads a quarter of the streams first. */
+  readonly isWarm?: boolean
   /** Measures opening the streams. */
   readonly opens?: boolean
 }
@@ -39,6 +41,7 @@ export const ROWS: Readonly<Record<string, LibraryRow>> = {
   stores: { name: 'fifty small stores', peer: 'footprint' },
   'stream-open': { name: 'streams, closed', peer: 'stream', opens: true },
   'stream-read': { name: 'streams: read one', peer: 'stream', reads: true },
+  'stream-warm': { name: 'streams: read one, warm', peer: 'stream', reads: true, isWarm: true },
   'stream-append': { name: 'streams: conditional append', peer: 'stream' },
   'stream-sync': { name: 'streams: the same, sync flush', peer: 'stream', flush: 'sync' },
 }

@@ -58,6 +58,7 @@ async function readSome(streams = IN_FLIGHT): Promise<number> {
   return streams
 }
 
+const cpuBefore = process.cpuUsage()
 await load(contender)
 let [blockMs, tickMs, peakMiB] = [0, performance.now(), 0]
 const ticks = setInterval(() => {
@@ -68,7 +69,12 @@ const opening = new Stopwatch()
 const store = await openEventStore(task)
 if (task.opens === true) {
   await readSome(1)
-  const opened = { 'open and read one, ms': opening.wallMs, 'memory, MiB': memoryMiB() }
+  const { user, system } = process.cpuUsage(cpuBefore)
+  const opened = {
+    'open and read one, ms': opening.wallMs,
+    'with the import, CPU ms': (user + system) / 1000,
+    'memory, MiB': memoryMiB(),
+  }
   await setTimeout(2)
   report({ ...opened, 'longest block, ms': blockMs })
 }
@@ -82,6 +88,8 @@ if (count === 0) {
   report({ 'peak memory, MiB': peakMiB })
   process.kill(process.pid, 'SIGKILL')
 }
+// Their events touch nearly every page of the files.
+if (task.isWarm === true) await readSome(Math.ceil(streamCount / 4))
 if (task.opens !== true) report(await measureRate(task.reads === true ? readSome : appendSome))
 writeFileSync(countPath, `${count}`)
 await store.close()
