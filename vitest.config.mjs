@@ -72,7 +72,7 @@ const shared = {
 const unit = {
   ...shared,
   ...SHARED_PROCESSES,
-  exclude: ['interop/**', 'crash/**', 'portable/**', SLOW],
+  exclude: ['interop/**', 'crash/**', 'hosts/**', 'portable/**', SLOW],
   env: LOOPBACK_ONLY,
   execArgv: [...CHEAP_COLLECTIONS, ...LATE_OPTIMIZATION],
   setupFiles: [...THREADS, 'dist/test/helpers/buffer-equality.js'],
@@ -233,6 +233,17 @@ export default defineConfig({
           maxWorkers: 3,
           env: LOOPBACK_ONLY,
           testTimeout: 360_000,
+          hookTimeout: 360_000,
+        },
+      },
+      {
+        // Other kernels and platforms, in emulators.
+        test: {
+          ...shared,
+          name: 'hosts',
+          include: ['hosts/**/*.test.js'],
+          maxConcurrency: Math.max(2, availableParallelism()),
+          testTimeout: 840_000,
           hookTimeout: 360_000,
         },
       },

@@ -32,6 +32,16 @@ const PACKAGES = {
     'chromium',
   ],
   interop: ['etcd-server', 'prometheus', 'iproute2', 'nginx', 'haproxy'],
+  hosts: [
+    'qemu-system-x86',
+    'busybox-static',
+    'e2fsprogs',
+    'xfsprogs',
+    'qemu-user',
+    'libstdc++6-arm64-cross',
+    'wine',
+    'wine64',
+  ],
   reference: [
     'etcd-server',
     'prometheus',

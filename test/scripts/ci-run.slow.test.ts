@@ -136,7 +136,7 @@ function suitesOf({ lines }: { lines: string[] }): string[] {
 }
 
 test('runs the suites of a level, or those that are named', () => {
-  const all = 'check crash interop mmap-io newcomer node24 pack portable reference slow tests'
+  const all = 'check crash hosts interop mmap-io newcomer node24 pack portable reference slow tests'
   expect(suitesOf(runLanes({}, '--full'))).toEqual(all.split(' '))
   expect(suitesOf(runLanes({}))).toEqual('check crash interop pack slow tests'.split(' '))
   expect(suitesOf(runLanes({}, 'slow', 'pack'))).toEqual(['pack', 'slow'])
