@@ -1,7 +1,7 @@
 /**
  * Goal: the public API behaves like a plain array, across restarts, kills and losses of power.
  * Method: fast-check draws calls. A loss of power zeroes random blocks of the unflushed log.
- * In half of the runs, the hints of the page cache are wrong.
+ * In half of the runs, the hints of the page cache are wrong; in a quarter, those of the loader.
  * `AGENA_SEED` and `AGENA_RUNS` choose other and more runs.
  */
 // oxlint-disable vitest/no-standalone-expect -- the methods run inside the tests
@@ -21,6 +21,7 @@ import {
   type StreamName,
 } from '../../../workers/index.ts'
 import { lyingHints } from '../../helpers/lying-hints.ts'
+import { lyingLoader } from '../../helpers/lying-loader.ts'
 import { firstSeed } from '../../helpers/rotation.ts'
 import { SeededRandom } from '../../helpers/seeded-random.ts'
 import { temporaryFolder } from '../../helpers/temporary-folder.ts'
@@ -416,6 +417,7 @@ test('a store is a plain array, and a commit is whole or absent', {
   const random = new SeededRandom()
   const property = fc.asyncProperty(calls, async (drawn) => {
     using _hints = random.below(2) === 0 ? lyingHints(random) : undefined
+    using _loader = random.below(4) === 0 ? await lyingLoader(random) : undefined
     using folder = temporaryFolder('model')
     const run = new Run(join(folder.path, 'store'))
     await run.open()

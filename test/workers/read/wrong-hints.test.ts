@@ -11,6 +11,7 @@ import { openStore } from '../../../workers/index.ts'
 import { Loader } from '../../../workers/read/loader.ts'
 import { collected } from '../../helpers/collected.ts'
 import { LIES, lyingHints } from '../../helpers/lying-hints.ts'
+import { lyingLoader } from '../../helpers/lying-loader.ts'
 import { popFields } from '../../helpers/pop-requests.ts'
 import { isPortableRun } from '../../helpers/portable-run.ts'
 import { pullFields, RunningStandalone, sendFields } from '../../helpers/running-standalone.ts'
@@ -26,6 +27,8 @@ const bodiesIn = (records: Buffer) => [...messagesIn(records)].map(({ body }) =>
 describe.each(LIES)('with hints that answer: %s', (lie) => {
   test('a broker serves pulls, POP, queries and scheduled messages', async () => {
     using _hints = lyingHints(new SeededRandom(), lie)
+    using _loader =
+      lie === 'mixed' || lie === 'zero' ? await lyingLoader(new SeededRandom()) : undefined
     await using running = await RunningStandalone.start()
     const send = (topic: string, properties: string, body: string) =>
       running.ask(SEND_MESSAGE_V2, sendFields(topic, { i: properties }), Buffer.from(body))
