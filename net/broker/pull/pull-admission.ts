@@ -141,7 +141,7 @@ export class PullAdmission {
    *
    * Java's consumer sends one every 30 s. It sends none for a new connection to a host name, or
    * while another one is under way. As in {@link #takesAll}, it compares tags itself. A filter by
-   * properties has to be known from an earlier heartbeat.
+   * properties has to be known from an earlier heartbeat: a newer one may be another member's.
    */
   #returningFilter(pull: Pull): { readonly filter: MessageFilter | undefined } | undefined {
     const { config, filters, offsets } = this.#parts
@@ -149,7 +149,7 @@ export class PullAdmission {
     if (subVersion <= 0 || !offsets.queuesOf(group, topic).has(queueId)) return undefined
     if (isTagType(expressionType)) return { filter: undefined }
     const known = filters.get(topic, group)
-    const isCurrent = known !== undefined && known.data.clientVersion >= subVersion
+    const isCurrent = known?.data.clientVersion === subVersion
     return isCurrent && config.enablePropertyFilter ? known : undefined
   }
 

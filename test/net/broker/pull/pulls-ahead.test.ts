@@ -74,4 +74,7 @@ test('a consumer that has lost its connection continues before its next heartbea
   expect(await codes()).toEqual([SUCCESS, SUBSCRIPTION_NOT_EXIST])
   await subscribeAndLeave(PULLED_VERSION)
   expect(await codes()).toEqual([SUCCESS, SUCCESS])
+  // The filter of another member could skip its messages.
+  await subscribeAndLeave(PULLED_VERSION + 1)
+  expect(await codes()).toEqual([SUCCESS, SUBSCRIPTION_NOT_EXIST])
 })
