@@ -231,6 +231,7 @@ export const STORE_FILES = {
     ...TABLE,
     kind: 'progress',
     content: 'the lite topics to which clients subscribe',
+    ifLost: 'read from its `.bak`, or clients repeat them',
     isInBackup: false,
     isInTier: false,
     withNewLog: 'kept',

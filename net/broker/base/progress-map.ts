@@ -2,7 +2,7 @@
 import { join } from 'node:path'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { decodeBody, encodeBody, type JsonShape, textMap } from '../../protocol/json-shape.ts'
-import { ConfigFile } from './config-file.ts'
+import { ConfigFile, type ConfigFileParts } from './config-file.ts'
 import { EncodedEntries } from './encoded-entries.ts'
 import { entriesOf, type ReplicatedTable, replaceEntries, type TableKeys } from './table.ts'
 import { TableJournal } from './table-journal.ts'
@@ -21,12 +21,19 @@ export class ProgressMap<T> implements ReplicatedTable {
    * @param name of the table among replicas, and of its file
    * @throws {ConfigFileError} `BROKER_TABLE_UNREADABLE`
    */
-  constructor(work: string, name: string, entryShape: JsonShape<T>, logger: Logger) {
+  constructor(
+    work: string,
+    name: string,
+    entryShape: JsonShape<T>,
+    logger: Logger,
+    options: Pick<ConfigFileParts<T>, 'isDisposable'> = {},
+  ) {
     const path = join(work, `${name}.json`)
     const content = () => Buffer.concat(this.#encoded.pieces() ?? [Buffer.from('{}')])
     this.name = name
     this.#shape = textMap(entryShape)
-    this.#file = new ConfigFile({ path, shape: this.#shape, content, isOptional: true, logger })
+    const shape = this.#shape
+    this.#file = new ConfigFile({ path, shape, content, isOptional: true, logger, ...options })
     this.byKey = this.#file.load() ?? new Map()
     this.#encoded = new EncodedEntries((key) => {
       const entry = this.byKey.get(key)

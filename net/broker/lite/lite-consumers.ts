@@ -165,7 +165,7 @@ export class LiteConsumers implements Capability {
     if (nowMs - (this.#openedMs ?? nowMs) > timeoutMs) this.#forgetAbsentClients()
     if (evictions.journal.count > this.#savedCount) void evictions.save()
     this.#savedCount = evictions.journal.count
-    if (subscriptions.hasRemovals) void subscriptions.save()
+    if (subscriptions.isSaveDue) void subscriptions.save()
   }
 
   close(): void {
@@ -185,9 +185,10 @@ export class LiteConsumers implements Capability {
       const group = this.#open(settings, parent)
       const client = group.enter(clientId)
       client.syncedMs -= ageMs
+      client.isInherited = true
       const lost = evictions.of(key)
       const isKept = (name: string) => liteTopicOf(name)?.parent === parent && !lost.has(name)
-      group.restore(client, [...names].filter(isKept))
+      group.restore(client, [...names].filter(isKept), liteRulesOf(settings))
     }
   }
 
@@ -203,22 +204,23 @@ export class LiteConsumers implements Capability {
     const group = this.#open(config, topic)
     const client = this.#clientIn(group, clientId)
     client.syncedMs = performance.now()
+    client.isInherited = false
     client.onEvicted = onEvicted
     if (group.wildcard !== undefined) {
       if (action !== 'PARTIAL_ADD') return
       const remark = `group ${groupName} consumes all lite topics (lite.sub.wildcard)`
       throw new BrokerError(ResponseCode.ILLEGAL_OPERATION, remark)
     }
+    const isNew = (name: string) => !rules.isExclusive || group.subscribersOf(name).length === 0
     if (action === 'PARTIAL_REMOVE') {
       for (const name of names) group.remove(client, name, rules)
     } else if (action === 'COMPLETE_ADD') {
       const added = group.keepOnly(client, names, rules)
-      this.#checkQuotas(rules.quota, client.names.size, added.length, added.length)
-      group.restore(client, added)
+      this.#checkQuotas(rules.quota, client.names.size, added.length, added.filter(isNew).length)
+      group.restore(client, added, rules)
       for (const name of added) this.#claim(group, name)
     } else {
       const added = [...names].filter((name) => !client.names.has(name))
-      const isNew = (name: string) => !rules.isExclusive || group.subscribersOf(name).length === 0
       this.#checkQuotas(rules.quota, client.names.size, added.length, added.filter(isNew).length)
       for (const name of names) {
         group.add(client, name, rules, { offset: offsets.get(name), version, arrival })

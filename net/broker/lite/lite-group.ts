@@ -4,7 +4,7 @@
  *
  *     request            in a shared group       in an exclusive group
  *     adds a name        subscribes              also evicts the other subscriber
- *     repeats its set    subscribes to each      except to those of others
+ *     repeats its set    subscribes to each      except to those of others whom this master has met
  *
  * Simultaneous adds reach brokers in different orders. In such a contest the higher version wins,
  * or each broker could evict another client, and both would drop the name.
@@ -56,6 +56,8 @@ export interface Subscriber {
   poppedMs: number | undefined
   /** The last of those two that {@link SavedSubscriptions} has. */
   savedMs: number
+  /** Whether its names are only known from an earlier master. Others may have taken them since. */
+  isInherited: boolean
   /** Until then, its repetitions bring back no name that it has lost. */
   readonly barredUntilMs: number
   onEvicted: ((liteTopic: string) => void) | undefined
@@ -120,6 +122,7 @@ export class LiteGroup {
       syncedMs: nowMs,
       poppedMs: undefined,
       savedMs: nowMs,
+      isInherited: false,
       barredUntilMs: this.#parts.evictions.of(key).size > 0 ? nowMs + SUCCESSOR_MS : 0,
       onEvicted: undefined,
     }
@@ -180,12 +183,17 @@ export class LiteGroup {
     const isBarred = performance.now() < client.barredUntilMs
     return [...names].filter((name) => {
       if (client.names.has(name) || changes.has(name) || (isBarred && lost.has(name))) return false
-      return !rules.isExclusive || !this.#byName.has(name)
+      const yields = ({ isInherited }: Subscriber) => isInherited && !lost.has(name)
+      return !rules.isExclusive || this.subscribersOf(name).every(yields)
     })
   }
 
-  restore(client: Subscriber, names: readonly string[]): void {
-    for (const name of names) this.#link(client, name)
+  restore(client: Subscriber, names: readonly string[], rules: LiteRules): void {
+    for (const name of names) {
+      const evicted = rules.isExclusive ? this.subscribersOf(name) : NOBODY
+      for (const other of evicted) this.#evict(other, name, rules, 'late', false)
+      this.#link(client, name)
+    }
   }
 
   /** Puts a name into the sets of its subscribers. */
@@ -258,7 +266,7 @@ export class LiteGroup {
   #save(client: Subscriber): void {
     client.savedMs = seenMsOf(client)
     const seenAtMs = Math.round(systemClock() - performance.now() + client.savedMs)
-    this.#parts.subscriptions.put(client.key, { names: client.names, seenAtMs })
+    this.#parts.subscriptions.noteSeen(client.key, seenAtMs)
   }
 
   /** After a rebuild of the streams, {@link announceAll} follows. */
@@ -272,6 +280,7 @@ export class LiteGroup {
     this.#parts.evictions.remove(client.key, name)
     this.#byName.set(name, this.subscribersOf(name).concat(client))
     this.#parts.totals.subscriptionCount += 1
+    this.#parts.subscriptions.add(client.key, name)
     this.#save(client)
     if (this.#isReady(name)) client.ready.add(name)
   }
@@ -283,7 +292,7 @@ export class LiteGroup {
     client.names.delete(name)
     client.ready.delete(name)
     this.#parts.totals.subscriptionCount -= 1
-    this.#parts.subscriptions.hasRemovals = true
+    this.#parts.subscriptions.remove(client.key, name)
     this.#save(client)
   }
 }

@@ -60,12 +60,36 @@ test('a new master has the subscriptions, except those that have ended', OPTIONS
   const connect = await prepare(replicas, EXCLUSIVE)
   await (await connect('one').subscribe('ann', 'bo', 'cy')).sync('PARTIAL_REMOVE', ['cy'])
   // An eviction waits for the replicas.
-  await connect('two').subscribe('bo')
+  await (await connect('two').subscribe('bo')).send('bo:0')
   await replicas.failOver()
   const [one, two] = [connect('one'), connect('two')]
-  await one.send('cy:0', 'bo:0', 'ann:0')
+  await one.send('cy:0', 'ann:0')
   expect([await one.consume(1), await two.consume(1)]).toEqual([['ann:0'], ['bo:0']])
   expect(await one.drain()).toEqual([])
+})
+
+test('a saved name goes to a client that has taken it during the outage', OPTIONS, async () => {
+  await using running = await PopBroker.start({ enableLmq: true })
+  const ask = (code: number, fields: Fields = {}, body?: Buffer) => running.ask(code, fields, body)
+  await createTopic({ ask }, 'LITE', { topic })
+  const group = await createLiteGroup({ ask }, topic, EXCLUSIVE)
+  const repeat = (clientId: string, ...liteTopicSet: string[]) => {
+    const subscriptionSet = [{ action: 'COMPLETE_ADD', clientId, group, topic, liteTopicSet }]
+    const body = Buffer.from(JSON.stringify({ subscriptionSet }))
+    return ask(RequestCode.LITE_SUBSCRIPTION_CTL, {}, body)
+  }
+  const namesOf = async (clientId: string) => {
+    const fields = { parentTopic: topic, group, clientId, maxCount: 10 }
+    const { body } = await ask(RequestCode.GET_LITE_CLIENT_INFO, fields)
+    return JSON.parse(String(body)).liteTopicSet.map((name: string) => name.split('$')[2])
+  }
+  await repeat('old', 'ann', 'bo')
+  await running.broker.close()
+  await running.open()
+  await repeat('new', 'ann')
+  await repeat('old', 'ann', 'bo')
+  await repeat('other', 'ann', 'bo')
+  expect(await Promise.all(['old', 'new', 'other'].map(namesOf))).toEqual([['bo'], ['ann'], []])
 })
 
 test('subscriptions outlast a short outage, and lapse as without it', OPTIONS, async () => {
