@@ -17,7 +17,7 @@ import {
   readableQueue,
   type Scanner,
 } from './log-queue.ts'
-import type { LazyRecord, LogRecord } from './log-record.ts'
+import { type LazyRecord, type LogRecord, withOwnBodies } from './log-record.ts'
 import type { LogRange, QueueRange, StreamRange } from './log-source.ts'
 import { type ReadableLogStream, ReadableStreamHandle, type StreamOptions } from './log-stream.ts'
 import { PendingReads } from './pending-reads.ts'
@@ -50,7 +50,7 @@ export class LogReader extends Lifecycle {
 
   /** Like the store's `scan`. One that follows keeps the process running, and outlives writers. */
   scan(options: ScanOptions = {}): Scan<LogRecord> {
-    return this.#scanner(options, (page) => page)
+    return this.#scanner(options, withOwnBodies)
   }
 
   /** Like the store's `queue`, for reading. */

@@ -27,9 +27,9 @@ export interface KeyedMessage extends StoredMessage {
 
 /**
  * A message that a scan returns. A spread or `structuredClone` copies its topic, queue id, offsets
- * in queue and log, store time and body. The other fields are getters that decode on demand, but
- * JSON, `console.log` and `append({ ...record, body })` have them too. Its body belongs to the
- * caller, but shares memory with its page.
+ * in queue and log, store time and, except in a typed entry, body. The other fields are getters
+ * that decode on demand, but JSON, `console.log` and `append({ ...record, body })` have them too.
+ * Its body belongs to the caller, but shares memory with its page.
  */
 export interface LogRecord extends KeyedMessage {
   /** The name of its stream; undefined when it is in none. */
@@ -56,14 +56,16 @@ export class LazyRecord implements LogRecord {
   readonly queueOffset: number
   readonly physicalOffset: number
   readonly storeTimestampMs: number
-  readonly body: Buffer
   /** @internal */
   readonly [ORIGIN]: LazyRecord = this
   readonly #bytes: Buffer
   readonly #start: number
+  readonly #bodyStart: number
+  readonly #bodyEnd: number
   /** Set when it was read from a stream, and otherwise with the properties. */
   #stream: string | undefined
   #streamOffset: number | undefined
+  #body: Buffer | undefined
   #properties: Map<string, string> | undefined
   #message: StoredMessage | undefined
 
@@ -76,7 +78,13 @@ export class LazyRecord implements LogRecord {
     this.storeTimestampMs = view.storeTimestampMs
     this.#bytes = bytes
     this.#start = view.start
-    this.body = bodyOf(bytes, view)
+    this.#bodyStart = view.bodyStart
+    this.#bodyEnd = view.bodyEnd
+  }
+
+  get body(): Buffer {
+    this.#body ??= bodyOf(this.#bytes, this.#bodyStart, this.#bodyEnd)
+    return this.#body
   }
 
   get totalBytes(): number {
@@ -189,21 +197,49 @@ export class LazyRecord implements LogRecord {
 }
 
 /** It takes half the time of `subarray`, which asks the page for its memory each time. */
-function bodyOf(bytes: Buffer, { bodyStart, bodyEnd }: RecordView): Buffer {
+function bodyOf(bytes: Buffer, start: number, end: number): Buffer {
   if (latest?.bytes !== bytes) latest = { bytes, memory: bytes.buffer, at: bytes.byteOffset }
-  return new BufferView(latest.memory, latest.at + bodyStart, bodyEnd - bodyStart)
+  return new BufferView(latest.memory, latest.at + start, end - start)
+}
+
+/** Makes a subclass define its fields on a given object, far faster than `defineProperty`. */
+// oxlint-disable-next-line typescript/no-extraneous-class -- only a base class can replace `this`
+class Given {
+  constructor(given: object) {
+    // biome-ignore lint/correctness/noConstructorReturn: the returned object becomes `this`
+    return given
+  }
+}
+
+class OwnBody extends Given {
+  readonly body: Buffer
+
+  constructor(record: LogRecord) {
+    const { body } = record
+    super(record)
+    this.body = body
+  }
+}
+
+/**
+ * Lets a spread or `structuredClone` of these records copy their bodies. It is not for the records
+ * of typed entries: each clone of an entry would copy the whole page.
+ */
+export function withOwnBodies(page: LogRecord[]): LogRecord[] {
+  for (const record of page) void new OwnBody(record)
+  return page
 }
 
 /** Adds the getters' values to a `{ ...record }`, unless it replaces them. */
 export function withRecordFields<Fields>(given: Fields): Fields {
   const record = (given as Partial<LazyRecord> | undefined)?.[ORIGIN]
   if (record === undefined || record === given) return given
-  const { flag, keys, tags, stream } = record
+  const { body, flag, keys, tags, stream } = record
   // Otherwise the copy could not remove its keys or its tag.
   const properties = new Map(record.properties)
   properties.delete(PropertyName.KEYS)
   properties.delete(PropertyName.TAGS)
-  return { flag, keys, tags, stream, properties, ...given }
+  return { body, flag, keys, tags, stream, properties, ...given }
 }
 
 /** Adds the fields for keys and tag to a message. */

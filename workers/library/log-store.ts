@@ -26,7 +26,13 @@ import { checkQuery, type QueryRange, queryByKey } from './key-query.ts'
 import { type AppendResult, LogAppender } from './log-appender.ts'
 import type { LogInput } from './log-message.ts'
 import { type LogQueue, type QueueOptions, type Scanner, writableQueue } from './log-queue.ts'
-import { type KeyedMessage, type LazyRecord, type LogRecord, withKeys } from './log-record.ts'
+import {
+  type KeyedMessage,
+  type LazyRecord,
+  type LogRecord,
+  withKeys,
+  withOwnBodies,
+} from './log-record.ts'
 import type { LogRange, QueueRange, StreamRange } from './log-source.ts'
 import { type LogStream, StreamHandle, type StreamOptions, type StreamOwner } from './log-stream.ts'
 import { type LogStoreOptions, markAsLibraryStore, openEngine } from './open-engine.ts'
@@ -176,7 +182,7 @@ export class LogStore extends BackgroundLifecycle {
    * `STORE_GENERATION_CHANGED` when its range is truncated meanwhile
    */
   scan(options: ScanOptions = {}): Scan<LogRecord> {
-    return this.#scanner(options, (page) => page)
+    return this.#scanner(options, withOwnBodies)
   }
 
   /**

@@ -21,10 +21,27 @@ test('every copy of an entry has its value, and that of a record its body', asyn
     const copies = [{ ...entry }, structuredClone(entry), JSON.parse(JSON.stringify(entry))]
     expect(copies).toMatchObject([{ value }, { value }, { value }])
     expect(inspect(entry)).toContain("value: { file: 'beach.jpg' }")
-    for (const { body } of [{ ...entry.record }, structuredClone(entry.record)]) {
-      expect(Buffer.from(body).toString()).toBe(JSON.stringify(value))
-    }
   }
+  await store.flush()
+  await using reader = await openReader(folder.path)
+  for (const owner of [store, reader]) {
+    const records = await listOf(owner.scan())
+    const copies = records.flatMap((record) => [{ ...record }, structuredClone(record)])
+    const bodies = copies.map(({ body }) => Buffer.from(body).toString())
+    expect(bodies).toEqual(Array(4).fill(JSON.stringify(value)))
+  }
+})
+
+test('an entry is cloned without its page, and can be frozen and appended again', async () => {
+  using folder = temporaryFolder('typed')
+  await using store = await openStore(folder.path, OPTIONS)
+  const jobs = store.queue('jobs')
+  await jobs.append(7)
+  const entry = (await jobs.get(0))!
+  expect(structuredClone(entry).record).not.toHaveProperty('body')
+  for (const part of [entry, entry.record, ...Object.values(entry.record)]) Object.freeze(part)
+  await store.append({ ...entry.record, topic: 'dead' })
+  expect([entry.value, (await store.queue('dead').get(0))?.value]).toEqual([7, 7])
 })
 
 test('an entry that cannot be decoded can still be scanned, logged and copied', async () => {
