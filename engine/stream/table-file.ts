@@ -7,10 +7,9 @@
  * generation is ever overwritten.
  */
 import { dataViewOf } from '../base/data-view.ts'
-import { HIGH_WORD } from '../base/units.ts'
 import { type FileSystem, openIfExists } from '../file/file-system.ts'
 import { BLOCK_HEAD_BYTES, BlockFile } from './checked-blocks.ts'
-import { loadSlots, slotsPath, writeSlots } from './slots-file.ts'
+import { loadSlots, newSlotsId, slotsPath, writeSlots } from './slots-file.ts'
 import { type ColumnPages, type SparseColumn, writePages } from './sparse-column.ts'
 import type { Steps } from './stream-steps.ts'
 import {
@@ -83,7 +82,7 @@ export class TableSnapshot {
     const version = hasColumns ? COLUMNS_VERSION : VERSION
     const columnCount = this.#columns.length
     // Few names are hashed at once, and a broker's change all the time.
-    const slotsId = count < PAGE_ROWS || hasColumns ? undefined : (Math.random() * HIGH_WORD) | 0
+    const slotsId = count < PAGE_ROWS || hasColumns ? undefined : newSlotsId()
     this.#header = { version, ...mark, count, nameEnd, topics, columnCount, removalOffset, slotsId }
     this.#version = table.version
     this.#former = Array.from({ length: Math.ceil(count / PAGE_ROWS) }, () => new Map())

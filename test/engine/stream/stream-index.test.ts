@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, vi } from 'vitest'
 import { DiskReserve } from '../../../engine/file/disk-reserve.ts'
 import { readWholeFile } from '../../../engine/file/file-system.ts'
 import { MemoryDisk } from '../../../engine/file/memory-file-system.ts'
@@ -86,6 +86,28 @@ describe('the saved slots of a table', () => {
       names.length + 1,
       names.length + 1,
     ])
+  })
+
+  it('of an earlier table do not count in a program that has fixed Math.random', () => {
+    using _random = vi.spyOn(Math, 'random').mockReturnValue(0.25)
+    const disk = new MemoryDisk()
+    extend(disk, names)
+    const store = new SteppedStreams(disk).prepare()
+    const id = store.streams.add('T', 'late')
+    store.stage('U', 'event')
+    store.run(store.keeper.save())
+    expect(add(finish(loadTable(disk, `${WORK}/streams/table`))!.table, 'late')).toBe(id)
+  })
+
+  it('may be unreadable', () => {
+    const disk = new MemoryDisk()
+    extend(disk, names)
+    const open = disk.open.bind(disk)
+    vi.spyOn(disk, 'open').mockImplementation((path, mode) => {
+      if (path === SLOTS) throw Object.assign(new Error('EIO'), { code: 'EIO' })
+      return open(path, mode)
+    })
+    expect(new SteppedStreams(disk).prepare().streams.countOf('T')).toBe(names.length)
   })
 
   it('do not count when a stream was added while they were written', () => {
