@@ -131,8 +131,12 @@ class LateThreads implements StoreJobs {
 
   askHousekeeping(chore: Chore): void {
     if (this.#threads !== undefined) return this.#threads.askHousekeeping(chore)
-    // A check reads only what the kernel has in memory.
-    const isLocal = chore.kind === 'check-disk' || (chore.kind === 'prepare' && this.#mayPrepare)
+    // A check reads only what the kernel has in memory. But once segments are deleted, the first
+    // one also reads all queues, of which a large store may have very many.
+    const isLocal =
+      chore.kind === 'check-disk'
+        ? chore.startOffset === 0 || !hasLargeFiles(this.#setup)
+        : chore.kind === 'prepare' && this.#mayPrepare
     if (chore.kind === 'prepare') this.#mayPrepare = false
     if (isLocal && this.#local?.keepHouse(chore) === true) return
     this.#chores.push(chore)

@@ -168,6 +168,18 @@ test('a large store gets its threads and its next segment at its first write', a
   expect(isClean()).toBe(true)
 })
 
+test('a large, trimmed store leaves the ends of its queues to a thread', async () => {
+  const opening = `
+    const store = await open({ size: 'large', segmentBytes: 9 * 2 ** 20, index: false })`
+  const trimming = `${opening}
+    for (let n = 0; n < 3; n += 1) await store.append({ topic: 'T', body: 'x'.repeat(3_500_000) })
+    print(await store.trim({ before: 9 * 2 ** 20 }))
+    await store.close()`
+  expect(await run(trimming)).toBe(9 * 2 ** 20)
+  expect(await run(`${opening}; await store.close(); print(seen.threads)`)).toBe(3)
+  expect(isClean()).toBe(true)
+})
+
 test('a large store whose threads cannot start keeps its writes, and closes cleanly', async () => {
   const program = `
     const options = { size: 'large', flush: 'sync', segmentBytes: 9 * 2 ** 20 }
