@@ -63,6 +63,7 @@ function bind(koffi: Koffi) {
     view: (address: number, bytes: number): ArrayBuffer => koffi.view(BigInt(address), bytes),
     pageBytes: Number(call('int getpagesize()')()),
     mmap: call('intptr_t mmap(uintptr_t at, size_t length, int prot, int flags, int fd, int64_t)'),
+    munmap: call('int munmap(uintptr_t address, size_t length)'),
     mincore: call('int mincore(uintptr_t address, size_t length, uintptr_t pages)'),
     madvise: call('int madvise(uintptr_t address, size_t length, int advice)'),
     // For calls that older versions of the library lack.

@@ -7,13 +7,13 @@
  */
 import { describeError, systemErrorCode } from '../../engine/base/errors.ts'
 import { performance } from '../../engine/base/real-timers.ts'
-import { KIB, MIB } from '../../engine/base/units.ts'
+import { alignDown, KIB } from '../../engine/base/units.ts'
+import { SWEEP_BYTES } from '../../engine/file/hints.ts'
 import { flawOf } from '../../engine/read/record-check.ts'
-import { BLOCK_BYTES, DenseBlocks, type Extent, extentsOf, type FileRanges } from './load-plan.ts'
+import { BLOCK_BYTES, DenseBlocks } from './dense-blocks.ts'
+import { DiskLimits, IN_FLIGHT_BYTES_MAX, IN_FLIGHT_COUNT_MAX } from './disk-limits.ts'
+import { type Extent, extentsOf, type FileRanges } from './load-plan.ts'
 
-/** Also the most that a flush finds ahead of it in the disk's queue. */
-export const IN_FLIGHT_COUNT_MAX = 64
-export const IN_FLIGHT_BYTES_MAX = 2 * MIB
 /** Includes the extents that wait for the request of another one. */
 const WAITING_COUNT_MAX = 512
 /** Waiting for each request by itself would cost a thread switch, as much as the request does. */
@@ -64,6 +64,8 @@ export interface Disk {
   close(fd: number): void
   /** Starts to read ranges into the page cache. */
   announce(ranges: readonly DiskRange[]): void
+  /** See `sweep` in `hints.ts`. */
+  sweep(fd: number, position: number): void
   /** Returns when ranges are in memory and mapped. @returns false if that has failed for any */
   map(ranges: readonly DiskRange[]): boolean
   /**
@@ -92,7 +94,8 @@ interface Request extends DiskRange {
 export class LoadPipeline {
   readonly #disk: Disk
   readonly #onReport: (report: LoadReport) => void
-  readonly #dense = new DenseBlocks()
+  readonly #limits = new DiskLimits()
+  readonly #dense = new DenseBlocks(this.#limits)
   readonly #short: Job[] = []
   readonly #long: Job[] = []
   readonly #inFlight: Request[] = []
@@ -103,6 +106,8 @@ export class LoadPipeline {
   #inFlightBytes = 0
   #turn: { readonly job: Job; count: number; bytes: number } | undefined
   #wasShort = false
+  /** A sweep reads bytes that nobody may want, so none follows a failure. */
+  #hasFailed = false
 
   constructor(disk: Disk, onReport: (report: LoadReport) => void) {
     this.#disk = disk
@@ -113,7 +118,9 @@ export class LoadPipeline {
     const extents = extentsOf(files)
     const isVerified = files.every((file) => file.areRecords === true && file.mapped !== undefined)
     const job = { extents, report: { id, isVerified }, announcedCount: 0, endedCount: 0 }
-    this.#dense.add(extents, performance.now())
+    const nowMs = performance.now()
+    this.#limits.update(nowMs)
+    this.#dense.add(extents, nowMs)
     if (extents.length === 0) this.#onReport(job.report)
     else if (extents.length <= SHORT_COUNT_MAX) this.#short.push(job)
     else this.#long.push(job)
@@ -121,11 +128,20 @@ export class LoadPipeline {
 
   /** Fills the pipeline, and completes its oldest requests. @returns false when there are none */
   step(): boolean {
-    this.#fill(performance.now())
+    const startMs = performance.now()
+    this.#fill(startMs)
     const batch = this.#takeBatch()
     if (batch.length === 0) return false
+    const [count, bytes] = [this.#inFlightCount, this.#inFlightBytes]
     const areMapped = this.#disk.map(batch)
+    let endMs = performance.now()
     for (const request of batch) this.#complete(request, areMapped)
+    // Otherwise each request has waited by itself.
+    if (!areMapped) endMs = performance.now()
+    if (this.#limits.isBusy(count, bytes)) {
+      const [endedCount, endedBytes] = [count - this.#inFlightCount, bytes - this.#inFlightBytes]
+      this.#limits.note(endedCount, endedBytes, endMs - startMs, endMs)
+    }
     return true
   }
 
@@ -140,6 +156,10 @@ export class LoadPipeline {
       this.#turn = undefined
       if (!isLast) this.#long.push(job)
     }
+    this.#announce()
+  }
+
+  #announce(): void {
     if (this.#unannounced.length === 0) return
     this.#disk.announce(this.#unannounced)
     this.#unannounced = []
@@ -158,7 +178,8 @@ export class LoadPipeline {
 
   get #hasRoom(): boolean {
     if (this.#inFlight.length >= WAITING_COUNT_MAX) return false
-    return this.#inFlightCount < IN_FLIGHT_COUNT_MAX && this.#inFlightBytes < IN_FLIGHT_BYTES_MAX
+    const { inFlightBytesMax, inFlightCountMax } = this.#limits
+    return this.#inFlightCount < inFlightCountMax && this.#inFlightBytes < inFlightBytesMax
   }
 
   #nextTurn(): { job: Job; count: number; bytes: number } | undefined {
@@ -196,10 +217,24 @@ export class LoadPipeline {
     const lengthBytes = extent.lengthBytes + extent.extraBytes
     const block = this.#dense.take(extent, nowMs)
     if (block !== undefined) {
+      this.#sweepAround(fd, extent, nowMs)
       this.#unannounced.push({ fd, mapped, position: block, lengthBytes: BLOCK_BYTES })
     }
-    this.#unannounced.push({ fd, mapped, position: extent.position, lengthBytes })
+    if (block === undefined || !this.#dense.covers(extent, nowMs)) {
+      this.#unannounced.push({ fd, mapped, position: extent.position, lengthBytes })
+    }
     return block === undefined ? lengthBytes : BLOCK_BYTES
+  }
+
+  /** The block is announced all the same, which costs little for pages that are there. */
+  #sweepAround(fd: number, extent: Extent, nowMs: number): void {
+    const start = alignDown(extent.position, SWEEP_BYTES)
+    const isSettled = start + SWEEP_BYTES <= (extent.file.settledBytes ?? 0)
+    if (!isSettled || !this.#limits.isFast || this.#hasFailed) return
+    if (!this.#dense.isInRun(extent, nowMs) || this.#dense.hasTaken(extent, SWEEP_BYTES, nowMs))
+      return
+    this.#announce()
+    this.#disk.sweep(fd, start)
   }
 
   #complete(request: Request, isMapped: boolean): void {
@@ -211,6 +246,7 @@ export class LoadPipeline {
       if (!isWhole) report.isShort = true
       report.isVerified &&= isWhole && areIntact(extent, extents[index - 1])
     } catch (error) {
+      this.#hasFailed = true
       fail(job, extent, error)
     }
     this.#inFlightCount -= Math.sign(askedBytes)

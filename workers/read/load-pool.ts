@@ -2,13 +2,15 @@
  * Plain reads in Node's thread pool. A read that hangs keeps its thread, so others that would hang
  * on the same data wait here, and leave the remaining threads to other readers.
  */
+
 import { closeSync, openSync, read } from 'node:fs'
 import process from 'node:process'
 import { promisify } from 'node:util'
 import { StoreError } from '../../engine/base/errors.ts'
+import { performance } from '../../engine/base/real-timers.ts'
 import { alignDown, alignUp, PAGE_BYTES } from '../../engine/base/units.ts'
 import type { ColdRange } from '../../engine/file/cold-range.ts'
-import { disableReadAhead } from '../../engine/file/hints.ts'
+import { disableReadAhead, dropHugePages } from '../../engine/file/hints.ts'
 import { EXTENT_BYTES_MAX, type Extent } from './load-plan.ts'
 
 /** One thread of the pool stays free for flushes and name look-ups. */
@@ -38,9 +40,15 @@ export class LoadPool {
   readonly #waiting = new Map<Claim, () => void>()
   /** Concurrent reads share it, since nobody looks at the bytes. */
   #scratch: Buffer | undefined
+  #busySinceMs = 0
 
   constructor(reader = readRange) {
     this.#read = reader
+  }
+
+  /** For how long it has had reads without a break. */
+  get busyMs(): number {
+    return this.#running.size === 0 ? 0 : performance.now() - this.#busySinceMs
   }
 
   /**
@@ -77,6 +85,7 @@ export class LoadPool {
   }
 
   async #run(claim: Claim, range: ColdRange, room: () => Buffer): Promise<boolean> {
+    if (this.#running.size === 0) this.#busySinceMs = performance.now()
     if (this.#mayStart(claim)) this.#running.add(claim)
     else await new Promise<void>((start) => this.#waiting.set(claim, start))
     try {
@@ -131,6 +140,9 @@ async function readRange(range: ColdRange, target: Buffer): Promise<boolean> {
       done += bytesRead
     }
     return true
+  } catch (error) {
+    dropHugePages(fd, position, lengthBytes)
+    throw error
   } finally {
     closeSync(fd)
   }

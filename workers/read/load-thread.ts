@@ -20,16 +20,16 @@ const STALL_FACTOR = 4
 const STEP_WEIGHT = 1 / 4
 const STEP_MS_MAX = 250
 
-/** Both reject when the thread fails. */
 export interface ThreadLoad {
+  /** Rejects when the thread fails. */
   readonly report: Promise<LoadReport>
-  /** Undefined if the thread stalls first. */
-  readonly reportOrStall: Promise<LoadReport | undefined>
+  /** Like the report, but undefined if the thread stalls first. */
+  reportOrStall(): Promise<LoadReport | undefined>
 }
 
 interface Pending {
   readonly report: Deferred<LoadReport>
-  readonly reportOrStall: Deferred<LoadReport | undefined>
+  onStall?: (report: undefined) => void
 }
 
 /** Keeps the process alive only while it has loads. */
@@ -68,16 +68,20 @@ export class LoadThread {
 
   load(files: readonly FileRanges[]): ThreadLoad {
     const request: LoadRequest = { id: ++this.#lastId, files }
-    const report = deferred<LoadReport>()
-    const reportOrStall = deferred<LoadReport | undefined>()
-    report.promise.then(reportOrStall.resolve, reportOrStall.reject)
+    const pending: Pending = { report: deferred() }
+    const report = pending.report.promise
     this.#worker.postMessage(request)
     if (this.#pending.size === 0) {
       this.#worker.ref()
       this.#watch.refresh()
     }
-    this.#pending.set(request.id, { report, reportOrStall })
-    return { report: report.promise, reportOrStall: reportOrStall.promise }
+    this.#pending.set(request.id, pending)
+    const reportOrStall = (): Promise<LoadReport | undefined> =>
+      new Promise((resolve, reject) => {
+        pending.onStall = resolve
+        report.then(resolve, reject)
+      })
+    return { report, reportOrStall }
   }
 
   get #hasStepped(): boolean {
@@ -95,7 +99,7 @@ export class LoadThread {
     }
     if (this.#pending.size > 0) this.#watch.refresh()
     if (!this.isStalled) return
-    for (const { reportOrStall } of this.#pending.values()) reportOrStall.resolve(undefined)
+    for (const { onStall } of this.#pending.values()) onStall?.(undefined)
   }
 
   #onReport(report: LoadReport): void {

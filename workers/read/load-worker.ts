@@ -2,7 +2,14 @@
 import { parentPort, receiveMessageOnPort } from 'node:worker_threads'
 import { ownThreadId } from '../../engine/base/thread-state.ts'
 import { readFully } from '../../engine/file/file-system.ts'
-import { announceRead, disableReadAhead, tryPopulate } from '../../engine/file/hints.ts'
+import {
+  ADVISED_BYTES_MAX,
+  announceRead,
+  disableReadAhead,
+  dropHugePages,
+  sweep,
+  tryPopulate,
+} from '../../engine/file/hints.ts'
 import { MappedRanges } from '../../engine/file/mapped-ranges.ts'
 import { nodeFileSystem } from '../../engine/file/node-file-system.ts'
 import { nameThread } from '../../engine/file/posix.ts'
@@ -29,9 +36,11 @@ const disk: Disk = {
   },
   close: (fd) => files.close(fd),
   announce(ranges) {
-    if (listed(ranges)?.announce() === true) return
+    const isSmall = ({ lengthBytes }: DiskRange) => lengthBytes <= ADVISED_BYTES_MAX
+    if (ranges.every(isSmall) && listed(ranges)?.announce() === true) return
     for (const { fd, position, lengthBytes } of ranges) announceRead(fd, position, lengthBytes)
   },
+  sweep,
   map(ranges) {
     // The newest ends last, so the thread sleeps once.
     const reversed = ranges.toReversed()
@@ -40,7 +49,12 @@ const disk: Disk = {
   read(range) {
     const { fd, position, lengthBytes } = range
     if (populate(range)) return true
-    return readFully(files, fd, scratch, { start: 0, lengthBytes, position }) === lengthBytes
+    try {
+      return readFully(files, fd, scratch, { start: 0, lengthBytes, position }) === lengthBytes
+    } catch (error) {
+      dropHugePages(fd, position, lengthBytes)
+      throw error
+    }
   },
 }
 
@@ -65,9 +79,10 @@ function add(request: LoadRequest): void {
 }
 
 /** A buffer arrives as a plain array of bytes. */
-function withBuffer({ path, ranges, mapped: view, areRecords = false }: FileRanges): FileRanges {
+function withBuffer(file: FileRanges): FileRanges {
+  const { path, ranges, mapped: view, areRecords = false, settledBytes = 0 } = file
   const mapped = view && Buffer.from(view.buffer, view.byteOffset, view.length)
-  return { path, ranges, mapped, areRecords }
+  return { path, ranges, mapped, areRecords, settledBytes }
 }
 
 function work(request: LoadRequest, words: Int32Array): void {

@@ -13,8 +13,9 @@ import type { ColdRange } from '../../engine/file/cold-range.ts'
 import { fileAccess } from '../../engine/file/file-access.ts'
 import { loadedPages } from '../../engine/file/loaded-pages.ts'
 import { threadScript } from '../threads/thread-script.ts'
+import { BLOCK_BYTES } from './dense-blocks.ts'
 import type { LoadReport } from './load-pipeline.ts'
-import { BLOCK_BYTES, extentsOf, type FileRanges } from './load-plan.ts'
+import { extentsOf, type FileRanges } from './load-plan.ts'
 import { LoadPool, unreadable } from './load-pool.ts'
 import { LoadThread } from './load-thread.ts'
 
@@ -22,6 +23,8 @@ import { LoadThread } from './load-thread.ts'
 const POOL_COUNT_MAX = 128
 const POOL_BYTES_MAX = 4 * MIB
 const POOL_PERIOD_MS = 1_000
+/** On a slow disk, few requests keep it busy for this long. */
+const POOL_BUSY_MS = 200
 /** After the thread has failed or found no room, the pool does all loads for this long. */
 const PAUSE_MS = 10_000
 /** The thread only adds speed, so it leaves room for further segments and index files. */
@@ -85,27 +88,36 @@ export class Loader {
     files: readonly FileRanges[],
     { onLingering, onThreadFailure }: LoadListeners,
   ): Promise<Outcome | undefined> {
-    let hasReported = false
-    const overtake = (): Promise<Outcome | undefined> => {
-      const inPool = this.#loadInPool(files, () => !hasReported)
-      onLingering?.(inPool)
-      // If the pool fails, the thread's report decides.
-      return inPool.catch(() => undefined)
-    }
     try {
-      const load = this.#threadFor(files)?.load(files)
-      if (load === undefined) return undefined
-      const first = await load.reportOrStall
-      if (first !== undefined) return first
-      onLingering?.(load.report)
-      return (await Promise.race([load.report, overtake()])) ?? (await load.report)
+      const thread = this.#threadFor(files)
+      if (thread === undefined) return undefined
+      const load = thread.load(files)
+      for (;;) {
+        const report = await load.reportOrStall()
+        if (report !== undefined) return report
+        const inPool = this.#overtake(thread, files)
+        onLingering?.(load.report)
+        onLingering?.(inPool)
+        const outcome = await Promise.race([load.report, inPool])
+        // If the pool fails, the thread's report decides.
+        if (outcome !== 'resumed') return outcome === 'failed' ? await load.report : outcome
+      }
     } catch (cause) {
       this.#pausedUntilMs = performance.now() + PAUSE_MS
       onThreadFailure?.(new StoreError('STORE_WORKER_FAILED', 'the loader has failed', { cause }))
       return undefined
-    } finally {
-      hasReported = true
     }
+  }
+
+  /** It ends when the thread resumes, since the pool's small requests would slow that down. */
+  async #overtake(
+    thread: LoadThread,
+    files: readonly FileRanges[],
+  ): Promise<Outcome | 'resumed' | 'failed'> {
+    let hasResumed = false
+    const isWanted = (): boolean => !(hasResumed ||= !thread.isStalled)
+    const outcome = await this.#loadInPool(files, isWanted).catch(() => 'failed' as const)
+    return hasResumed ? 'resumed' : outcome
   }
 
   async #loadInPool(files: readonly FileRanges[], isWanted?: () => boolean): Promise<Outcome> {
@@ -127,7 +139,8 @@ export class Loader {
       period.count += 1
       period.bytes += lengthBytes
     }
-    if (period.count <= POOL_COUNT_MAX && period.bytes <= POOL_BYTES_MAX) return undefined
+    const isOccasional = period.count <= POOL_COUNT_MAX && period.bytes <= POOL_BYTES_MAX
+    if (isOccasional && this.#pool.busyMs < POOL_BUSY_MS) return undefined
     if (hasRoomForThread(SPARE_ADDRESS_BYTES)) return (this.#thread = new LoadThread(this.#script))
     this.#pausedUntilMs = nowMs + PAUSE_MS
     return undefined

@@ -1,20 +1,10 @@
 /** The requests that the loader's thread makes, and their order. */
 import { expect, it } from 'vitest'
 import { KIB, MIB } from '../../../engine/base/units.ts'
-import {
-  IN_FLIGHT_BYTES_MAX,
-  IN_FLIGHT_COUNT_MAX,
-  LoadPipeline,
-  type LoadReport,
-} from '../../../workers/read/load-pipeline.ts'
-import {
-  BLOCK_BYTES,
-  DenseBlocks,
-  EXTENT_BYTES_MAX,
-  extentsOf,
-  type FileRanges,
-  TAKEN_MS,
-} from '../../../workers/read/load-plan.ts'
+import { BLOCK_BYTES, DenseBlocks, TAKEN_MS } from '../../../workers/read/dense-blocks.ts'
+import { IN_FLIGHT_BYTES_MAX, IN_FLIGHT_COUNT_MAX } from '../../../workers/read/disk-limits.ts'
+import { LoadPipeline, type LoadReport } from '../../../workers/read/load-pipeline.ts'
+import { EXTENT_BYTES_MAX, extentsOf, type FileRanges } from '../../../workers/read/load-plan.ts'
 import { SeededRandom } from '../../helpers/seeded-random.ts'
 
 function spread(count: number, stride: number, first = 0, path = 'log'): FileRanges {
@@ -39,6 +29,7 @@ function run(loads: readonly FileRanges[], badPosition = -1) {
       },
       close: () => void ++closes,
       announce: (ranges) => void seen.announced.push(...ranges.map((one) => one.lengthBytes)),
+      sweep: () => undefined,
       map(ranges) {
         seen.depth = Math.max(seen.depth, seen.announced.length - waitedCount)
         seen.waits += 1
@@ -63,14 +54,15 @@ it('keeps many distant records in flight, reads nothing else, and reports once',
     announced: Array(500).fill(KIB),
     reports: [{ id: 0, isVerified: false }],
     depth: IN_FLIGHT_COUNT_MAX,
-    opens: 1,
+    // The first requests end together, because the disk is still unknown.
+    opens: 2,
     waits: 32,
   })
 })
 
 it('bounds the bytes that a flush finds ahead of it', () => {
   const { depth } = run([{ path: 'log', ranges: [0, 64 * MIB] }])
-  expect(depth * EXTENT_BYTES_MAX).toBe(IN_FLIGHT_BYTES_MAX)
+  expect(depth * BLOCK_BYTES).toBe(IN_FLIGHT_BYTES_MAX)
 })
 
 it('serves look-ups and pulls before long loads have ended', () => {
@@ -125,7 +117,7 @@ it('covers ranges of any order and size before it counts them as read (seeded)',
 })
 
 it('requests nothing within a block that was just taken, and takes it again later', () => {
-  const blocks = new DenseBlocks()
+  const blocks = new DenseBlocks({ isFast: true, requestBytes: 32 * KIB })
   const extents = extentsOf([spread(25, 20 * KIB)])
   const [first, second] = [extents[0]!, extents[1]!]
   const [across] = extentsOf([spread(1, 0, BLOCK_BYTES - 1)])

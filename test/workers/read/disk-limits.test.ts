@@ -1,0 +1,153 @@
+/**
+ * Goal: a backlog is read about as fast as its volume allows, whichever limit that has.
+ *
+ * Method: the pipeline runs on a simulated volume, with a simulated clock.
+ */
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { performance } from '../../../engine/base/real-timers.ts'
+import { KIB, MIB, PAGE_BYTES } from '../../../engine/base/units.ts'
+import { SWEEP_BYTES } from '../../../engine/file/hints.ts'
+import { DiskLimits, SAMPLE_VALID_MS } from '../../../workers/read/disk-limits.ts'
+import { type Disk, LoadPipeline } from '../../../workers/read/load-pipeline.ts'
+
+const QUEUE_COUNT = 4
+const LIST_COUNT = 32
+
+/** Serves its requests in order. Each 256 KiB count as one. */
+class Volume implements Disk {
+  nowMs = 1
+  readBytes = 0
+  sweeps: number[] = []
+  /** The wait of a flush, after the first two seconds. */
+  queuedMsMax = 0
+  badPosition = -1
+  #freeMs = 0
+  readonly #readyMs = new Map<number, number>()
+  readonly #limits: { iops: number; bytesPerSecond: number }
+
+  constructor(iops: number, bytesPerSecond: number) {
+    this.#limits = { iops, bytesPerSecond }
+    const clock = vi.spyOn(performance, 'now').mockImplementation(() => this.nowMs)
+    onTestFinished(() => clock.mockRestore())
+  }
+
+  open = () => 1
+  close = () => undefined
+
+  announce(ranges: readonly { position: number; lengthBytes: number }[]) {
+    for (const range of ranges) {
+      const pages = pagesOf(range).filter((page) => !this.#readyMs.has(page))
+      if (pages.length === 0) continue
+      const bytes = pages.length * PAGE_BYTES
+      const { iops, bytesPerSecond } = this.#limits
+      const seconds = Math.max(Math.ceil(bytes / (256 * KIB)) / iops, bytes / bytesPerSecond)
+      this.#freeMs = Math.max(this.#freeMs, this.nowMs) + seconds * 1000
+      for (const page of pages) this.#readyMs.set(page, this.#freeMs)
+      this.readBytes += bytes
+    }
+    if (this.nowMs > 2000) this.queuedMsMax = Math.max(this.queuedMsMax, this.#freeMs - this.nowMs)
+  }
+
+  sweep(_: number, position: number) {
+    this.sweeps.push(position)
+    this.announce([{ position, lengthBytes: SWEEP_BYTES }])
+  }
+
+  map(ranges: readonly { position: number; lengthBytes: number }[]) {
+    this.announce(ranges)
+    this.nowMs = Math.max(
+      this.nowMs,
+      ...ranges.flatMap(pagesOf).map((at) => this.#readyMs.get(at)!),
+    )
+    return ranges.every(({ position }) => position !== this.badPosition)
+  }
+
+  read({ position }: { position: number }) {
+    if (position === this.badPosition) throw new Error('bad sector')
+    return true
+  }
+}
+
+function pagesOf({ position, lengthBytes }: { position: number; lengthBytes: number }): number[] {
+  const first = Math.floor(position / PAGE_BYTES)
+  const length = Math.ceil((position + lengthBytes) / PAGE_BYTES) - first
+  return Array.from({ length }, (_, at) => first + at)
+}
+
+/** Each queue keeps two loads in flight. @returns messages per second in the second half */
+function catchUp(volume: Volume, size: number, share: number, count: number, settledBytes = 0) {
+  const stride = Math.round(size / share)
+  const listCount = count / LIST_COUNT
+  const request = (id: number) => {
+    const first = Math.floor(id / QUEUE_COUNT) * QUEUE_COUNT * LIST_COUNT + (id % QUEUE_COUNT)
+    const list = Array.from({ length: LIST_COUNT }, (_, at) => first + at * QUEUE_COUNT)
+    const ranges = list.flatMap((number) => [number * stride, size])
+    if (id < listCount) pipeline.add({ id, files: [{ path: 'log', ranges, settledBytes }] })
+  }
+  const endsMs: number[] = []
+  const pipeline = new LoadPipeline(volume, ({ id }) => {
+    endsMs.push(volume.nowMs)
+    request(id + 2 * QUEUE_COUNT)
+  })
+  for (let id = 0; id < 2 * QUEUE_COUNT; id += 1) request(id)
+  while (pipeline.step());
+  return (count / 2 / (volume.nowMs - endsMs[listCount / 2 - 1]!)) * 1000
+}
+
+const VOLUMES = [
+  [100, 20e6, 4096],
+  [3000, 125e6, 4096],
+  [3000, 20e6, 4096],
+] as const
+const BACKLOGS = [KIB, 16 * KIB].flatMap((size) =>
+  [0.02, 0.2].map((share) => [size, share] as const),
+)
+
+test.each(VOLUMES.flatMap((volume) => BACKLOGS.map((backlog) => [...volume, ...backlog] as const)))(
+  'with %i IOPS and %i bytes per second, %i messages of %i bytes that are %f of the log',
+  (iops, bytesPerSecond, count, size, share) => {
+    const oneByOne = Math.min(iops, bytesPerSecond / (size + PAGE_BYTES))
+    const wholeLog = bytesPerSecond / (size / share)
+    const volume = new Volume(iops, bytesPerSecond)
+    expect(catchUp(volume, size, share, count) / Math.max(oneByOne, wholeLog)).toBeGreaterThan(0.9)
+    expect(volume.queuedMsMax).toBeLessThan(200)
+  },
+)
+
+test('sweeps a dense backlog on a fast disk, but never bytes that are still written', () => {
+  const volume = new Volume(100_000, 1e9)
+  catchUp(volume, KIB, 0.1, 8192, 50 * MIB)
+  const starts = Array.from({ length: 11 }, (_, at) => (at + 1) * SWEEP_BYTES)
+  expect(volume.sweeps).toEqual(starts)
+})
+
+test('reads only the pages of a sparse backlog on a fast disk', () => {
+  const volume = new Volume(100_000, 1e9)
+  catchUp(volume, KIB, 0.02, 4096, 1000 * MIB)
+  expect(volume.sweeps).toEqual([])
+  expect(volume.readBytes).toBeLessThanOrEqual(4096 * 2 * PAGE_BYTES)
+})
+
+test('sweeps no more after a failed read', () => {
+  const volume = new Volume(100_000, 1e9)
+  volume.badPosition = 0
+  catchUp(volume, KIB, 0.1, 8192, 1000 * MIB)
+  expect(volume.sweeps).toEqual([])
+})
+
+test('a read that has hung misleads it only until the next sample', () => {
+  const limits = new DiskLimits()
+  const usualBytes = limits.requestBytes
+  limits.note(32, 32 * KIB, 8000, 0)
+  expect(limits.requestBytes).toBeGreaterThan(usualBytes)
+  limits.note(2000, 2000 * KIB, 100, 100)
+  expect(limits).toMatchObject({ requestBytes: usualBytes, inFlightCountMax: 64, isFast: true })
+})
+
+test('a sample expires, since large requests would never correct it', () => {
+  const limits = new DiskLimits()
+  const usualBytes = limits.requestBytes
+  limits.note(32, 32 * KIB, 8000, 0)
+  limits.update(SAMPLE_VALID_MS)
+  expect(limits.requestBytes).toBe(usualBytes)
+})

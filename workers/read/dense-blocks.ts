@@ -1,0 +1,162 @@
+/**
+ * Joins neighbours across loads. When many queues catch up together, the records of each lie far
+ * apart, although most of the log is wanted.
+ *
+ *     blocks:  … ███████████████▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒ …
+ *                └─── a run ───┘└── expected ──┘
+ *
+ * A block is dense when its requests would cost as much as one for all of it. Readers reach a block
+ * one after the other, so the first ones would still get small requests. Therefore a long run of
+ * dense blocks is expected to continue for its own length.
+ */
+import { alignDown, KIB, MIB, PAGE_BYTES } from '../../engine/base/units.ts'
+import { CACHED_MS } from '../../engine/read/resident-blocks.ts'
+import type { DiskLimits } from './disk-limits.ts'
+import type { Extent } from './load-plan.ts'
+
+export const BLOCK_BYTES = 512 * KIB
+const BLOCKS_MAX = 16_384
+const BLOCK_MS = 5_000
+/** A later request for a block that was read whole may mean that it was evicted again. */
+export const TAKEN_MS = 2 * CACHED_MS
+/** A long run has at least the size of the largest usual message. It may skip a few blocks. */
+export const RUN_BYTES_MIN = 4 * MIB
+const HOLE_BYTES_MAX = 4 * BLOCK_BYTES
+const EXPECTED_BYTES_MAX = 128 * MIB
+const RUNS_MAX = 16
+const PAGES_PER_WORD = 16
+
+class Block {
+  /** A bit for each page in which a request begins. */
+  readonly pages = new Uint16Array(BLOCK_BYTES / PAGE_BYTES / PAGES_PER_WORD)
+  requestCount = 0
+  lengthBytes = 0
+  isDense = false
+  /** Infinite until it is taken. */
+  takenMs = Number.POSITIVE_INFINITY
+
+  /** Groups that read the same records count once. */
+  add({ position, lengthBytes }: Extent): void {
+    const page = Math.floor((position % BLOCK_BYTES) / PAGE_BYTES)
+    const word = Math.floor(page / PAGES_PER_WORD)
+    const bit = 1 << (page % PAGES_PER_WORD)
+    if ((this.pages[word]! & bit) !== 0) return
+    this.pages[word]! |= bit
+    this.requestCount += 1
+    this.lengthBytes += lengthBytes
+  }
+}
+
+type Limits = Pick<DiskLimits, 'isFast' | 'requestBytes'>
+
+interface Run {
+  readonly path: string
+  start: number
+  end: number
+  denseBytes: number
+  /** When it last grew. */
+  atMs: number
+}
+
+export class DenseBlocks {
+  readonly #limits: Limits
+  readonly #byPath = new Map<string, Map<number, Block>>()
+  #runs: Run[] = []
+  #count = 0
+  #untilMs = 0
+
+  constructor(limits: Limits) {
+    this.#limits = limits
+  }
+
+  /** Notes requests as early as they are known. */
+  add(extents: readonly Extent[], nowMs: number): void {
+    if (nowMs >= this.#untilMs || this.#count >= BLOCKS_MAX) {
+      this.#byPath.clear()
+      this.#count = 0
+      this.#untilMs = nowMs + BLOCK_MS
+    }
+    for (const extent of extents) {
+      const block = this.#blockOf(extent, nowMs)
+      if (block.isDense) continue
+      block.add(extent)
+      this.#judge(block, extent, nowMs)
+    }
+  }
+
+  /** Whether an extent is in a long run, or where one is expected to continue. */
+  isInRun({ file, position }: Extent, nowMs: number): boolean {
+    return this.#runs.some(({ atMs, denseBytes, end, path, start }) => {
+      if (denseBytes < RUN_BYTES_MIN || nowMs - atMs >= this.#validMs || path !== file.path)
+        return false
+      return position >= start && position < end + Math.min(denseBytes, EXPECTED_BYTES_MAX)
+    })
+  }
+
+  /** The position of the block around an extent, if it is worth reading, and not taken yet. */
+  take(extent: Extent, nowMs: number): number | undefined {
+    const block = this.#blockOf(extent, nowMs)
+    if (block.takenMs <= nowMs) return undefined
+    // The limits may have changed since its last request.
+    if (!block.isDense) this.#judge(block, extent, nowMs)
+    if (!block.isDense && !this.isInRun(extent, nowMs)) return undefined
+    block.takenMs = nowMs
+    return alignDown(extent.position, BLOCK_BYTES)
+  }
+
+  /** Whether an extent lies within a block that was just taken, and so needs no request. */
+  covers(extent: Extent, nowMs: number): boolean {
+    const end = (extent.position % BLOCK_BYTES) + extent.lengthBytes + extent.extraBytes
+    return end <= BLOCK_BYTES && this.#blockOf(extent, nowMs).takenMs <= nowMs
+  }
+
+  /** Whether another block was just taken in the aligned range of this size around an extent. */
+  hasTaken({ file, position }: Extent, rangeBytes: number, nowMs: number): boolean {
+    const blocks = this.#byPath.get(file.path)!
+    const start = alignDown(position, rangeBytes)
+    for (let at = start; at < start + rangeBytes; at += BLOCK_BYTES) {
+      const ageMs = nowMs - (blocks.get(at / BLOCK_BYTES)?.takenMs ?? Number.POSITIVE_INFINITY)
+      if (at !== alignDown(position, BLOCK_BYTES) && ageMs >= 0 && ageMs < this.#validMs)
+        return true
+    }
+    return false
+  }
+
+  /** A slow disk takes longer to replace the page cache. */
+  get #validMs(): number {
+    return this.#limits.isFast ? TAKEN_MS : BLOCK_MS
+  }
+
+  #judge(block: Block, extent: Extent, nowMs: number): void {
+    const costBytes = Math.max(block.requestCount * this.#limits.requestBytes, block.lengthBytes)
+    block.isDense = costBytes >= BLOCK_BYTES
+    if (block.isDense) this.#extendRun(extent, nowMs)
+  }
+
+  #extendRun({ file: { path }, position }: Extent, nowMs: number): void {
+    const start = alignDown(position, BLOCK_BYTES)
+    const joined = { path, start, end: start + BLOCK_BYTES, denseBytes: BLOCK_BYTES, atMs: nowMs }
+    const others = this.#runs.filter((run) => {
+      if (nowMs - run.atMs >= this.#validMs) return false
+      const holeBytes = Math.max(run.start - joined.end, joined.start - run.end)
+      if (run.path !== path || holeBytes > HOLE_BYTES_MAX) return true
+      joined.start = Math.min(joined.start, run.start)
+      joined.end = Math.max(joined.end, run.end)
+      joined.denseBytes += run.denseBytes
+      return false
+    })
+    this.#runs = [...others, joined].slice(-RUNS_MAX)
+  }
+
+  #blockOf({ file: { path }, position }: Extent, nowMs: number): Block {
+    let blocks = this.#byPath.get(path)
+    if (blocks === undefined) this.#byPath.set(path, (blocks = new Map()))
+    const number = Math.floor(position / BLOCK_BYTES)
+    let block = blocks.get(number)
+    if (block === undefined || nowMs - block.takenMs >= this.#validMs) {
+      blocks.set(number, (block = new Block()))
+      this.#count += 1
+    }
+    return block
+  }
+}

@@ -1,0 +1,99 @@
+/**
+ * Learns what a disk charges from the loader's waits. Cloud volumes limit both requests and bytes
+ * per second, in ratios from 30 to 1,000 KiB. Small requests meet the first limit, and large ones
+ * the second. A sample expires, so a wrong one costs a few seconds.
+ */
+import { KIB, MIB } from '../../engine/base/units.ts'
+
+/** Also the most that a flush finds ahead of it in the disk's queue. */
+export const IN_FLIGHT_COUNT_MAX = 64
+export const IN_FLIGHT_BYTES_MAX = 2 * MIB
+/** A slow disk gets only as many requests as it completes in this time, and at least a few. */
+const IN_FLIGHT_MS = 50
+const IN_FLIGHT_COUNT_MIN = 8
+const IN_FLIGHT_BYTES_MIN = MIB
+/** The CPU time of a request is worth the first number, and volumes split larger ones. */
+const REQUEST_BYTES_MIN = 32 * KIB
+const REQUEST_BYTES_MAX = 256 * KIB
+/** The bandwidth of a usual volume, until a sample tells. */
+const USUAL_BYTES_PER_MS = 125_000
+/** Below this, the CPU time of the kernel's reads does not matter. */
+const FAST_BYTES_PER_MS = 200_000
+/** A sample has so much waiting, and either so many requests or so many bytes. */
+const SAMPLE_MS = 100
+const SAMPLE_COUNT = 16
+const SAMPLE_BYTES = 4 * MIB
+/** A sample with a mean size between these tells neither limit. */
+const SMALL_BYTES = 48 * KIB
+const LARGE_BYTES = 224 * KIB
+export const SAMPLE_VALID_MS = 10_000
+
+/** Per millisecond. Other work can only lower a sample, so the highest counts. */
+class PeakRate {
+  /** It stays when it expires. */
+  last = Number.POSITIVE_INFINITY
+  #untilMs = 0
+
+  note(rate: number, nowMs: number): void {
+    if (rate < (this.at(nowMs) ?? 0)) return
+    this.last = rate
+    this.#untilMs = nowMs + SAMPLE_VALID_MS
+  }
+
+  at(nowMs: number): number | undefined {
+    return nowMs < this.#untilMs ? this.last : undefined
+  }
+}
+
+export class DiskLimits {
+  /** The number of bytes that cost as much as one request. */
+  requestBytes = REQUEST_BYTES_MIN
+  inFlightCountMax = SAMPLE_COUNT
+  inFlightBytesMax = IN_FLIGHT_BYTES_MAX
+  /** True unless a sample shows otherwise. */
+  isFast = true
+  readonly #requests = new PeakRate()
+  readonly #bytes = new PeakRate()
+  #endedCount = 0
+  #sum = { count: 0, bytes: 0, waitedMs: 0 }
+
+  /** Whether so much in flight tells the disk's limits, and not only its latency. */
+  isBusy(inFlightCount: number, inFlightBytes: number): boolean {
+    return inFlightCount >= IN_FLIGHT_COUNT_MIN || inFlightBytes >= IN_FLIGHT_BYTES_MIN / 2
+  }
+
+  /** Notes requests that have ended while the disk was busy. */
+  note(count: number, bytes: number, waitedMs: number, nowMs: number): void {
+    const sum = this.#sum
+    sum.count += count
+    sum.bytes += bytes
+    sum.waitedMs += waitedMs
+    this.#endedCount += count
+    if (sum.waitedMs >= SAMPLE_MS && (sum.count >= SAMPLE_COUNT || sum.bytes >= SAMPLE_BYTES)) {
+      const meanBytes = sum.bytes / sum.count
+      if (meanBytes >= LARGE_BYTES) this.#bytes.note(sum.bytes / sum.waitedMs, nowMs)
+      else if (meanBytes < SMALL_BYTES) this.#requests.note(sum.count / sum.waitedMs, nowMs)
+      this.#sum = { count: 0, bytes: 0, waitedMs: 0 }
+    }
+    this.update(nowMs)
+  }
+
+  /** Computes the fields from the samples that are still valid. */
+  update(nowMs: number): void {
+    const requests = this.#requests.at(nowMs) ?? Number.POSITIVE_INFINITY
+    const bytes = this.#bytes.at(nowMs)
+    const worthBytes = (bytes ?? USUAL_BYTES_PER_MS) / requests
+    this.requestBytes = clamp(worthBytes, REQUEST_BYTES_MIN, REQUEST_BYTES_MAX)
+    // An unknown disk begins with the requests of one sample.
+    const count = Math.min(this.#requests.last * IN_FLIGHT_MS, SAMPLE_COUNT + this.#endedCount)
+    this.inFlightCountMax = clamp(count, IN_FLIGHT_COUNT_MIN, IN_FLIGHT_COUNT_MAX)
+    const inFlightBytes = this.#bytes.last * IN_FLIGHT_MS
+    this.inFlightBytesMax = clamp(inFlightBytes, IN_FLIGHT_BYTES_MIN, IN_FLIGHT_BYTES_MAX)
+    this.isFast =
+      bytes === undefined ? this.requestBytes === REQUEST_BYTES_MIN : bytes >= FAST_BYTES_PER_MS
+  }
+}
+
+function clamp(value: number, least: number, most: number): number {
+  return Math.min(Math.max(value, least), most)
+}
