@@ -28,14 +28,13 @@ const SMALL_BYTES = 48 * KIB
 const LARGE_BYTES = 224 * KIB
 export const SAMPLE_VALID_MS = 10_000
 
-/** Per millisecond. Other work can only lower a sample, so the highest counts. */
-class PeakRate {
+/** The last sample, per millisecond. */
+class Rate {
   /** It stays when it expires. */
   last = Number.POSITIVE_INFINITY
   #untilMs = 0
 
   note(rate: number, nowMs: number): void {
-    if (rate < (this.at(nowMs) ?? 0)) return
     this.last = rate
     this.#untilMs = nowMs + SAMPLE_VALID_MS
   }
@@ -52,8 +51,8 @@ export class DiskLimits {
   inFlightBytesMax = IN_FLIGHT_BYTES_MAX
   /** True unless a sample shows otherwise. */
   isFast = true
-  readonly #requests = new PeakRate()
-  readonly #bytes = new PeakRate()
+  readonly #requests = new Rate()
+  readonly #bytes = new Rate()
   #endedCount = 0
   #sum = { count: 0, bytes: 0, waitedMs: 0 }
 
@@ -71,8 +70,11 @@ export class DiskLimits {
     this.#endedCount += count
     if (sum.waitedMs >= SAMPLE_MS && (sum.count >= SAMPLE_COUNT || sum.bytes >= SAMPLE_BYTES)) {
       const meanBytes = sum.bytes / sum.count
-      if (meanBytes >= LARGE_BYTES) this.#bytes.note(sum.bytes / sum.waitedMs, nowMs)
-      else if (meanBytes < SMALL_BYTES) this.#requests.note(sum.count / sum.waitedMs, nowMs)
+      const bytesPerMs = sum.bytes / sum.waitedMs
+      if (meanBytes < SMALL_BYTES) this.#requests.note(sum.count / sum.waitedMs, nowMs)
+      // A low sample would end the large requests that could correct it.
+      const isPeak = bytesPerMs >= (this.#bytes.at(nowMs) ?? 0)
+      if (meanBytes >= LARGE_BYTES && isPeak) this.#bytes.note(bytesPerMs, nowMs)
       this.#sum = { count: 0, bytes: 0, waitedMs: 0 }
     }
     this.update(nowMs)

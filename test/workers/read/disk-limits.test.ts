@@ -144,6 +144,13 @@ test('a read that has hung misleads it only until the next sample', () => {
   expect(limits).toMatchObject({ requestBytes: usualBytes, inFlightCountMax: 64, isFast: true })
 })
 
+test('so do requests that have found their pages in memory', () => {
+  const limits = new DiskLimits()
+  limits.note(1000, 1000 * KIB, 100, 0)
+  limits.note(16, 16 * KIB, 160, 160)
+  expect(limits.requestBytes).toBe(256 * KIB)
+})
+
 test('a sample expires, since large requests would never correct it', () => {
   const limits = new DiskLimits()
   const usualBytes = limits.requestBytes
