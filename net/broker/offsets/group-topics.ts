@@ -11,7 +11,6 @@
  * RocketMQ or an earlier release: they count as reading, and the next master records that.
  * A group reads its own retry topic as soon as that has had a message, also without an entry.
  */
-
 import { join } from 'node:path'
 import { describeError } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
@@ -86,7 +85,7 @@ export interface GroupTopicsParts {
   readonly topics: Pick<TopicConfigs, 'find' | 'isSystem' | 'onChange'>
   readonly groups: Pick<SubscriptionGroups, 'get' | 'onChange' | 'values'>
   readonly offsets: ConsumerOffsets
-  readonly clients: Pick<ClientRegistry, 'consumerGroup' | 'consumerGroups'>
+  readonly clients: Pick<ClientRegistry, 'consumerGroup' | 'consumerGroups' | 'groupsOf'>
   readonly deletions: Pick<TopicDeletions, 'isPending'>
   readonly logger: Logger
 }
@@ -122,6 +121,8 @@ export class GroupTopics implements Capability {
     const entry = this.#entries.get(key)
     return entry && JSON.stringify(EntryShape.write(entry))
   })
+  /** By key, the queues that were removed between a group's subscription and its first read. */
+  readonly #missedIds = new Map<string, number[]>()
   #isMaster = false
   /** The connected groups that this round of {@link everySecond} has not reached. */
   #unreviewed: Iterator<ConsumerGroupInfo> | undefined
@@ -247,6 +248,9 @@ export class GroupTopics implements Capability {
 
   onTopicChange(topic: string, isDeleted: boolean): void {
     if (!isDeleted) return
+    for (const key of this.#missedIds.keys()) {
+      if (topicAndGroup(key)[0] === topic) this.#missedIds.delete(key)
+    }
     for (const key of this.#index.ofTopic(topic)) {
       const members = this.#parts.clients.consumerGroup(topicAndGroup(key)[1])
       const stays = members?.subscriptions.has(topic) === true && this.#isReading(key)
@@ -272,13 +276,20 @@ export class GroupTopics implements Capability {
   #keepRemovedQueues(name: string): void {
     const topic = this.#parts.topics.find(name)
     if (!this.#isMaster || topic === undefined || topic.formerQueueCount <= topic.queueCount) return
+    const length = topic.formerQueueCount - topic.queueCount
+    const removedIds = Array.from({ length }, (_, index) => topic.queueCount + index)
     for (const key of this.#index.ofTopic(name).filter((one) => this.#isReading(one))) {
       const { state, starts } = this.#entries.get(key)!
       const committed = this.#parts.offsets.committedIn(key)
-      for (let queueId = topic.queueCount; queueId < topic.formerQueueCount; queueId += 1) {
+      for (const queueId of removedIds) {
         if (!starts.has(queueId) && committed?.has(queueId) !== true) starts.set(queueId, 0)
       }
       this.#change(key, { state, starts })
+    }
+    for (const group of this.#parts.clients.groupsOf(name)) {
+      const key = offsetKeyOf(name, group)
+      if (this.#isReading(key)) continue
+      this.#missedIds.set(key, [...(this.#missedIds.get(key) ?? []), ...removedIds])
     }
   }
 
@@ -368,6 +379,10 @@ export class GroupTopics implements Capability {
       const start = this.#presentStart(group, topic, queueId)
       if (start > 0) entry.starts.set(queueId, start)
     }
+    for (const queueId of this.#missedIds.get(key) ?? []) {
+      entry.starts.set(queueId, this.#presentStart(group, topic, queueId))
+    }
+    this.#missedIds.delete(key)
     this.#change(key, entry)
   }
 

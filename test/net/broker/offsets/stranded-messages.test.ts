@@ -114,6 +114,18 @@ test.each(Object.entries(BEGINNINGS))(
   },
 )
 
+test('a group that had subscribed has their lag, although it reads only afterwards', async () => {
+  await using running = await PopBroker.start()
+  const reader = await behind(running)
+  const later = new Subscription(running.ask, reader.topic)
+  const subscriptionDataSet = [{ topic: reader.topic, subString: '*' }]
+  const consumerDataSet = [{ groupName: later.group, subscriptionDataSet }]
+  await later.demand(RequestCode.HEART_BEAT, {}, { clientID: 'one', consumerDataSet })
+  await reader.createTopic(2)
+  await commit(later, 0)
+  expect(await lagOf(later)).toBe(5)
+})
+
 test('offsets from RocketMQ make no lag in removed queues that they lack', async () => {
   await using running = await PopBroker.start()
   const reader = await behind(running)
