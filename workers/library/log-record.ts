@@ -17,7 +17,7 @@ import {
 } from '../../engine/format/stored-message.ts'
 import { streamOfRecord } from '../../engine/stream/stream-names.ts'
 
-/** A message that `read`, `messages` or `query` returns, as a plain object. */
+/** A message that `query` returns, as a plain object. */
 export interface KeyedMessage extends StoredMessage {
   /** Empty without keys. */
   readonly keys: readonly string[]

@@ -6,6 +6,7 @@ import { LimitedLogger } from '../../engine/base/limited-logger.ts'
 import { type Logger, silentLogger } from '../../engine/base/logger.ts'
 import { isError } from '../../engine/base/realms.ts'
 import { withStoreCode } from '../../engine/file/system-failure.ts'
+import type { StoredMessage } from '../../engine/format/stored-message.ts'
 import { backUpStore } from '../backup/backup.ts'
 import { Positions } from '../retention/kept-positions.ts'
 import type { ThreadedStore } from '../store/threaded-store.ts'
@@ -26,13 +27,7 @@ import { checkQuery, type QueryRange, queryByKey } from './key-query.ts'
 import { type AppendResult, LogAppender } from './log-appender.ts'
 import type { LogInput } from './log-message.ts'
 import { type LogQueue, type QueueOptions, type Scanner, writableQueue } from './log-queue.ts'
-import {
-  type KeyedMessage,
-  type LazyRecord,
-  type LogRecord,
-  withKeys,
-  withOwnBodies,
-} from './log-record.ts'
+import { type KeyedMessage, type LazyRecord, type LogRecord, withOwnBodies } from './log-record.ts'
 import type { LogRange, QueueRange, StreamRange } from './log-source.ts'
 import { type LogStream, StreamHandle, type StreamOptions, type StreamOwner } from './log-stream.ts'
 import { type LogStoreOptions, markAsLibraryStore, openEngine } from './open-engine.ts'
@@ -253,7 +248,7 @@ export class LogStore extends BackgroundLifecycle {
    * and returns plain objects.
    * @throws `STORE_OFFSET_AHEAD`; why the store is read-only, after all existing messages
    */
-  messages(topic: string, queueId: number, fromOffset = 0): AsyncGenerator<KeyedMessage> {
+  messages(topic: string, queueId: number, fromOffset = 0): AsyncGenerator<StoredMessage> {
     const source = this.#source
     async function* open(stop: AbortSignal): Pages {
       if (!Number.isSafeInteger(fromOffset)) throw invalid('offset', fromOffset, 'a whole number')
@@ -262,7 +257,7 @@ export class LogStore extends BackgroundLifecycle {
     }
     const range = { from: fromOffset, to: undefined, reverse: false, signal: undefined }
     const watch = new TruncationWatch(this.#truncations, { queue: { topic, queueId }, ...range })
-    return new PagedScan(open, (page) => page.map((one) => withKeys(one.toMessage())), watch)
+    return new PagedScan(open, (page) => page.map((record) => record.toMessage()), watch)
   }
 
   /**

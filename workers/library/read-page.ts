@@ -1,6 +1,6 @@
+import type { StoredMessage } from '../../engine/format/stored-message.ts'
 import { GetStatus } from '../../engine/read/get-status.ts'
 import type { QueueName } from './arguments.ts'
-import { type KeyedMessage, withKeys } from './log-record.ts'
 import type { LogRange, LogSource } from './log-source.ts'
 import { PagedScan } from './scan.ts'
 import { planScan } from './scan-options.ts'
@@ -19,7 +19,7 @@ export interface LogRead {
   readonly minOffset: number
   /** Offset of the queue's next message. */
   readonly maxOffset: number
-  readonly messages: readonly KeyedMessage[]
+  readonly messages: readonly StoredMessage[]
 }
 
 /** See `LogStore.read`. */
@@ -41,10 +41,10 @@ export async function readPage(
     (stop) => scanPages(source, plan, stop),
     (page) => page,
   )
-  const messages: KeyedMessage[] = []
+  const messages: StoredMessage[] = []
   let nextOffset = to
   for await (const page of scan.pages()) {
-    for (const record of page) messages.push(withKeys(record.toMessage()))
+    for (const record of page) messages.push(record.toMessage())
     nextOffset = page.at(-1)!.nextQueueOffset
   }
   return { ...range, status: GetStatus.FOUND, nextOffset, messages }

@@ -244,7 +244,7 @@ test('copies and properties of callers never set the offsets of a stream', async
     properties: { ...FORGED, INNER_MULTI_DISPATCH: '%LMQ%x' },
   })
   expect(await store.append(record!)).toMatchObject({ streamOffset: 1 })
-  await store.append({ ...message!, stream: 'bob', keys: [], properties: FORGED })
+  await store.append({ ...message!, stream: 'bob', properties: FORGED })
   const found = await collected(store.scan({ topic, from: 1 }))
   expect(found.map((one) => [one.stream, one.streamOffset, one.properties.size])).toEqual([
     [undefined, undefined, 0],

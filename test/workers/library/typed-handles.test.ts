@@ -83,7 +83,7 @@ test('get, range and limit work on queues and streams, in a store and a reader',
   }
 })
 
-test('one key may be a text, and plain messages have their keys and tag', async () => {
+test('one key may be a text, and the results of a query have their keys and tag', async () => {
   using folder = temporaryFolder('typed')
   await using store = await openStore(folder.path, OPTIONS)
   await store.append({ topic: 'T', body: '1', keys: 'order-1', tags: 'paid' })
@@ -93,7 +93,6 @@ test('one key may be a text, and plain messages have their keys and tag', async 
     { keys: ['order-1'], tags: undefined },
   ]
   expect(await store.query('T', 'order-1')).toMatchObject(expected)
-  expect((await store.read('T', 0, 0)).messages).toMatchObject(expected)
   await expect(store.append({ topic: 'T', body: '', keys: 'a b' })).rejects.toThrow('has a space')
 })
 
