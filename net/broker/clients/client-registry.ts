@@ -1,7 +1,6 @@
 /**
  * The connected producers and consumers by their groups (Java: ConsumerManager, ProducerManager).
  */
-
 import type { ConsumerData, SubscriptionData } from '../../protocol/heartbeat.ts'
 import { RemotingError } from '../../remoting/errors.ts'
 import type { Peer } from '../../remoting/peer.ts'

@@ -1,5 +1,4 @@
 /** The requests of `net/protocol/consumer-offset.ts`. */
-
 import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { MIB } from '../../../engine/base/units.ts'

@@ -1,5 +1,4 @@
 /** ACK_MESSAGE (200051), CHANGE_MESSAGE_INVISIBLETIME (200053), BATCH_ACK_MESSAGE (200151). */
-
 import { lightNameOf } from '../../../engine/format/light-names.ts'
 import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { decodeHeader, encodeHeaderFields, type HeaderOf } from '../../protocol/header-table.ts'

@@ -1,5 +1,4 @@
 /** POP consumption on a master. `docs/pop.md` describes it for users. */
-
 import { countedNameOf } from '../../../engine/format/light-names.ts'
 import { ALL_QUEUES } from '../../protocol/pop/pop-headers.ts'
 import { RetryKind, storedTopicOf } from '../../protocol/pop/retry-topics.ts'

@@ -2,7 +2,6 @@
  * Reads queues without waiting. When messages exist but cannot be read yet, it starts what is
  * needed, and reports the topic once another read may succeed.
  */
-
 import { StoreError } from '../../../engine/base/errors.ts'
 import { setImmediate } from '../../../engine/base/real-timers.ts'
 import { toError } from '../../../engine/base/realms.ts'

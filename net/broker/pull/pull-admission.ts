@@ -1,5 +1,4 @@
 /** Checks pulls and finds their filters (PullMessageProcessor.processRequest). */
-
 import { performance } from '../../../engine/base/real-timers.ts'
 import type { MessageFilter } from '../../../engine/read/message-filter.ts'
 import type { SubscriptionData } from '../../protocol/heartbeat.ts'

@@ -2,7 +2,6 @@
  * Look-ups: by key (12), by id (33), offsets of a queue by time and at its ends (29-32), and its
  * units (321) (QueryMessageProcessor, AdminBrokerProcessor).
  */
-
 import { nextTurn } from '../../../engine/base/real-timers.ts'
 import { indexKeyHash, indexTagHash } from '../../../engine/format/index-format.ts'
 import { lightNameOf } from '../../../engine/format/light-names.ts'

@@ -1,5 +1,4 @@
 /** Resets a group's offsets in the broker (AdminBrokerProcessor.resetOffsetInner). */
-
 import type { ResetOffsetRequestHeader } from '../../protocol/reset-offset.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { BrokerError } from '../base/broker-error.ts'

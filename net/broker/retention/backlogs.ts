@@ -1,5 +1,4 @@
 /** Finds and counts the messages that groups have not consumed. */
-
 import { nextTurn, performance } from '../../../engine/base/real-timers.ts'
 import type { ReadableQueue } from '../../../engine/queue/readable-queue.ts'
 import { type NowOrLater } from '../../../workers/read/store-reader.ts'

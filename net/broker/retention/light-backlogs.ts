@@ -5,7 +5,6 @@
  * A group needs the queues in which it has an offset. One that is bound to a parent also needs the
  * lite topics that nobody has read yet, or with a wildcard all of them.
  */
-
 import { describeError } from '../../../engine/base/errors.ts'
 import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import type { Logger } from '../../../engine/base/logger.ts'

@@ -1,5 +1,4 @@
 /** Applies the attribute `reserve.time` of topics to the store's reader, on masters and slaves. */
-
 import { describeError } from '../../../engine/base/errors.ts'
 import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import type { Logger } from '../../../engine/base/logger.ts'

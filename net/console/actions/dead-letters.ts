@@ -1,5 +1,4 @@
 /** Lists dead letters, and sends them again with the outcome of each. */
-
 import type { ReceivedMessage } from '../../client/admin/index.ts'
 import { inParallel } from '../../client/instance/in-parallel.ts'
 import { DEAD_LETTER_PREFIX } from '../../protocol/system-topics.ts'

@@ -1,5 +1,4 @@
 /** Tracks one broker by its responses to GET_BROKER_RUNTIME_INFO. */
-
 import type { ClusterBroker } from '../../client/admin/index.ts'
 import {
   GROUP_CONFLICTS_ROW,

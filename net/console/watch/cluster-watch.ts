@@ -3,7 +3,6 @@
  * between the consumer groups of each master and the runtime tables of all brokers. Groups that lag
  * or receive messages cost further requests.
  */
-
 import type { Closable } from '../../../engine/base/lifecycle.ts'
 import {
   clearInterval,
