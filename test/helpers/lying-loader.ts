@@ -1,4 +1,5 @@
 /** Gives the loads of this process to a loader's thread whose hints lie, see `lying-hints.ts`. */
+import { fileURLToPath } from 'node:url'
 import { vi } from 'vitest'
 import { MIB } from '../../engine/base/units.ts'
 import { Loader, loader } from '../../workers/read/loader.ts'
@@ -17,8 +18,9 @@ export async function lyingLoader(random: SeededRandom): Promise<Disposable> {
   const onThreadFailure = (failure: Error): never => {
     throw failure
   }
-  // A large load starts the thread, which then gets the small ones too.
-  await lying.load([{ path: process.execPath, ranges: [0, 8 * MIB] }], { onThreadFailure })
+  // A large load starts the thread, even beyond a file's end. That then gets the small ones too.
+  const path = fileURLToPath(import.meta.url)
+  await lying.load([{ path, ranges: [0, 8 * MIB] }], { onThreadFailure })
   return vi
     .spyOn(loader, 'load')
     .mockImplementation((files, listeners) => lying.load(files, { ...listeners, onThreadFailure }))
