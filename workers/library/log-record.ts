@@ -44,6 +44,8 @@ const STRUCTURE = { checkCrc: false }
 const NAME_END = String.fromCharCode(NAME_VALUE_SEPARATOR)
 const VALUE_END = String.fromCharCode(PROPERTY_SEPARATOR)
 const scratch = createRecordView()
+/** The tag that {@link withKeys} has given a message, by its keys. */
+const derivedTags = new WeakMap<readonly string[], string | undefined>()
 const BufferView: new (memory: ArrayBufferLike, at: number, lengthBytes: number) => Buffer =
   Reflect.get(Buffer, Symbol.species)
 let latest: { bytes: Buffer; memory: ArrayBufferLike; at: number } | undefined
@@ -233,7 +235,8 @@ export function withOwnBodies(page: LogRecord[]): LogRecord[] {
 /** Adds the getters' values to a `{ ...record }`, unless it replaces them. */
 export function withRecordFields<Fields>(given: Fields): Fields {
   const record = (given as Partial<LazyRecord> | undefined)?.[ORIGIN]
-  if (record === undefined || record === given) return given
+  if (record === undefined) return withoutDerivedFields(given)
+  if (record === given) return given
   const { body, flag, keys, tags, stream } = record
   // Otherwise the copy could not remove its keys or its tag.
   const properties = new Map(record.properties)
@@ -246,7 +249,16 @@ export function withRecordFields<Fields>(given: Fields): Fields {
 export function withKeys(message: StoredMessage): KeyedMessage {
   const { properties } = message
   const tags = properties.get(PropertyName.TAGS)
-  return Object.assign(message, { keys: keysIn(properties), tags })
+  const keys = keysIn(properties)
+  derivedTags.set(keys, tags)
+  return Object.assign(message, { keys, tags })
+}
+
+/** In a copy of a query's result, unchanged keys and tags must not override edited properties. */
+function withoutDerivedFields<Fields>(given: Fields): Fields {
+  const { keys, physicalOffset, tags } = (given ?? {}) as Partial<KeyedMessage>
+  if (physicalOffset === undefined || keys === undefined || !derivedTags.has(keys)) return given
+  return { ...given, keys: undefined, tags: tags === derivedTags.get(keys) ? undefined : tags }
 }
 
 function keysIn(properties: ReadonlyMap<string, string>): string[] {
