@@ -232,6 +232,8 @@ export class PushPopping {
     }
     this.#batches.add(batch)
     const all = messages.map(({ pulled }) => pulled)
+    // It waits for the call of an earlier batch, and is stuck if that one is.
+    if (this.#consumption.isBusy(batch.queue)) batch.onCall(all.slice(0, 1), performance.now())
     this.#consumption.add(batch, all)
   }
 

@@ -84,6 +84,36 @@ test.each([
   }
 })
 
+test('a slow name holds up no other when the broker delivers it again', OPTIONS, async () => {
+  await using chats = await openChats(place)
+  const { agena, group, topic } = chats
+  await chats.send(...Array.from({ length: 8 }, (_, at) => `slow:${at}`))
+  const recovery = deferred<void>()
+  const consumed: string[] = []
+  let signal: AbortSignal | undefined
+  await using _consumer = await PushConsumer.start({
+    ...chats.options,
+    liteTopics: ['slow', 'new0', 'new1', 'new2', 'new3'],
+    queueCountMax: 4,
+    onMessage: async ([message], context) => {
+      if (message!.liteTopic !== 'slow') consumed.push(String(message!.body))
+      else signal ??= context.signal
+      if (message!.liteTopic === 'slow') await recovery.promise
+      return 'success'
+    },
+  })
+  try {
+    await expect.poll(() => signal, SOON).toBeDefined()
+    await agena(`admin resetOffsetByTime -g ${group} -s 0 -t %LMQ%$${topic}$slow -c ${topic}`)
+    await expect.poll(() => signal!.aborted, SOON).toBe(true)
+    // Some of these are on the broker of the slow name.
+    await chats.send('new0:0', 'new1:0', 'new2:0', 'new3:0')
+    await expect.poll(() => consumed.length, SOON).toBe(4)
+  } finally {
+    recovery.resolve()
+  }
+})
+
 test('bad names and options are rejected with their codes', async () => {
   await using chats = await openChats(place, ',+lite.sub.client.quota=1')
   const { options, producer, topic } = chats
