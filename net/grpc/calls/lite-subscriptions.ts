@@ -109,7 +109,8 @@ async function subscribeElsewhere(
     if (mayFollow && missedChanges.has(name)) return void missedBy.push(name)
     const response = await links.ask(name, call, request, { timeoutMs: TIMEOUT_MS })
     if (response !== undefined) statuses.push(response.status)
-    if (response?.status.code === Code.HA_NOT_AVAILABLE) missedBy.push(name)
+    const isMissed = response === undefined || response.status.code === Code.HA_NOT_AVAILABLE
+    if (isMissed) missedBy.push(name)
   })
   await Promise.all(asked)
   return { statuses, missedBy }

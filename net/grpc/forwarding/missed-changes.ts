@@ -10,7 +10,7 @@ import { KIB, MIB } from '../../../engine/base/units.ts'
 import { LITE_KEPT_MS } from '../../protocol/lite-topic.ts'
 import { Code, type Status } from '../protocol/status.ts'
 import type { Call } from '../transport/call.ts'
-import { decodeResponse, encodeRequest, type Links, NO_GRPC } from './links.ts'
+import { decodeResponse, encodeRequest, type Links } from './links.ts'
 import { TIMEOUT_MS } from './spread-clients.ts'
 
 /** The note of such a change. */
@@ -83,8 +83,9 @@ export class MissedChanges {
       const pieces: Buffer[] = []
       const onData = (bytes: Buffer, start: number, end: number) =>
         void pieces.push(Buffer.from(bytes.subarray(start, end)))
+      // A broker that starts serves no gRPC for a moment, so every failure is retried.
       const onEnd = (why: string | undefined) =>
-        resolve(why === undefined ? this.#isFinal(brokerName, call, pieces) : why === NO_GRPC)
+        resolve(why === undefined && this.#isFinal(brokerName, call, pieces))
       const options = { timeoutMs: TIMEOUT_MS, note: LATE }
       this.#links.start(brokerName, call, message, { onData, onEnd }, options)
     })
