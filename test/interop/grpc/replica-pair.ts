@@ -58,6 +58,8 @@ export class ReplicaPair implements Cluster {
 
   /** Ends the master, and starts it again after the slave was promoted. */
   async failOver(how: 'stop' | 'kill'): Promise<void> {
+    // On a busy machine the slave may have left the in-sync set, and could then not be elected.
+    await this.#group.whenInSync()
     await this.#group[how](this.master.name)
     this.#replicas.reverse()
     await this.#group.routedTerm()
