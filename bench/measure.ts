@@ -1,4 +1,5 @@
 import { Bench } from 'tinybench'
+import { NS_PER_MS, SECOND_MS } from '../engine/base/units.ts'
 
 /** Function to time. */
 export interface BenchTask {
@@ -31,8 +32,6 @@ export interface Measurement {
   readonly sampleCount: number
 }
 
-const NS_PER_MS = 10 ** 6
-const MS_PER_SECOND = 1000
 /** Part of the time for a warm-up, in which V8 compiles the code. */
 const WARMUP_SHARE = 0.5
 
@@ -54,7 +53,7 @@ export async function measureSuite(suite: BenchSuite, timeMs: number): Promise<M
 function toMeasurement(suite: string, task: BenchTask, samplesMs: readonly number[]): Measurement {
   const at = (share: number): number => samplesMs[Math.floor((samplesMs.length - 1) * share)] ?? 0
   const medianMs = at(0.5)
-  const callsPerSecond = MS_PER_SECOND / medianMs
+  const callsPerSecond = SECOND_MS / medianMs
   return {
     suite,
     task: task.name,

@@ -5,10 +5,10 @@
 import { monitorEventLoopDelay } from 'node:perf_hooks'
 import process from 'node:process'
 import { isMainThread } from 'node:worker_threads'
+import { NS_PER_MS } from '../../engine/base/units.ts'
 
 /** A hold is overstated by at most this. */
 const RESOLUTION_MS = 2
-const NS_PER_MS = 1e6
 
 if (isMainThread) {
   const delays = monitorEventLoopDelay({ resolution: RESOLUTION_MS })

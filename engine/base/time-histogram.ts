@@ -1,4 +1,4 @@
-const SECOND_MS = 1000
+import { SECOND_MS } from './units.ts'
 
 /** Upper bounds of the ranges. One more range has no end. */
 export const TIME_BOUNDS_SECONDS = [

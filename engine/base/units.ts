@@ -3,6 +3,15 @@ export const KIB = 1024
 export const MIB = 1024 * KIB
 export const GIB = 1024 * MIB
 
+/** Durations in milliseconds. */
+export const SECOND_MS = 1000
+export const MINUTE_MS = 60 * SECOND_MS
+export const HOUR_MS = 60 * MINUTE_MS
+export const DAY_MS = 24 * HOUR_MS
+
+export const US_PER_MS = 1000
+export const NS_PER_MS = 1_000_000
+
 /** The page size that segments, padding and mappings are aligned to, in bytes. */
 export const PAGE_BYTES = 4 * KIB
 

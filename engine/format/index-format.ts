@@ -27,7 +27,7 @@
  */
 
 import { assert } from '../base/assert.ts'
-import { I32_BYTES, I64_BYTES } from '../base/units.ts'
+import { I32_BYTES, I64_BYTES, SECOND_MS } from '../base/units.ts'
 import { readInt32, readInt64, writeInt32, writeInt64 } from './big-endian.ts'
 import { javaHash, javaHashOfUtf8, positiveHash } from './java-hash.ts'
 
@@ -61,7 +61,6 @@ export const NO_INDEX_ENTRY = 0
 export const FIRST_INDEX_ENTRY = 1
 
 const TIME_DIFF_MAX_SECONDS = 0x7fff_ffff
-const MS_PER_SECOND = 1000
 
 /** Header of an index file. Mutable: one lives as long as its file is open. */
 export interface IndexHeader {
@@ -186,13 +185,13 @@ export function olderIndexEntry(number: number, olderEntry: number): number {
 /** Time that an entry stores: whole seconds since the file's first message, 0 for that message. */
 export function indexTimeDiffSeconds(storeTimestampMs: number, beginTimestampMs: number): number {
   if (beginTimestampMs <= 0 || storeTimestampMs <= beginTimestampMs) return 0
-  const seconds = Math.floor((storeTimestampMs - beginTimestampMs) / MS_PER_SECOND)
+  const seconds = Math.floor((storeTimestampMs - beginTimestampMs) / SECOND_MS)
   return Math.min(seconds, TIME_DIFF_MAX_SECONDS)
 }
 
 /** Store time that an entry stands for, in ms, exact to a second. */
 export function indexEntryTimestampMs(timeDiffSeconds: number, beginTimestampMs: number): number {
-  return beginTimestampMs + timeDiffSeconds * MS_PER_SECOND
+  return beginTimestampMs + timeDiffSeconds * SECOND_MS
 }
 
 const KEY_PREFIX_SEPARATOR = '#'

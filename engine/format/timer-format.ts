@@ -104,8 +104,6 @@ const CHECK_LOG_END_AT = CHECK_MOVED_AT + I64_BYTES
 export const TIMER_CHECK_JAVA_BYTES = CHECK_NEXT_SLOT_AGAIN_AT
 export const TIMER_CHECK_BYTES = PAGE_BYTES
 
-export const SECOND_MS = 1000
-
 /** One slot of the wheel. Its owner reuses the object. */
 export interface TimerSlot {
   second: number

@@ -2,6 +2,8 @@
  * Finds keys in the index files (IndexFile.selectPhyOffset), newest file first. Whether it waits
  * for the disk depends on the given file system.
  */
+
+import { SECOND_MS } from '../base/units.ts'
 import { type FileSystem, openIfExists, readFully } from '../file/file-system.ts'
 import {
   createIndexEntry,
@@ -105,9 +107,6 @@ function queryKey(keyHash: number, { read, header, query }: QueriedFile, found: 
     number = olderIndexEntry(number, entry.olderEntry)
   }
 }
-
-/** Entries store whole seconds since the file's first message. */
-const SECOND_MS = 1000
 
 function isInRange(timestampMs: number, query: IndexQuery): boolean {
   return timestampMs + SECOND_MS > query.beginTimestampMs && timestampMs <= query.endTimestampMs

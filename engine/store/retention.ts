@@ -16,7 +16,7 @@
  * `diskFreeBytesEnough` suspends the percentages.
  */
 import { StoreError } from '../base/errors.ts'
-import { GIB, KIB, MIB } from '../base/units.ts'
+import { GIB, HOUR_MS, KIB, MIB, MINUTE_MS } from '../base/units.ts'
 import { type DiskSpace, diskUsedPercent } from '../file/disk-space.ts'
 import { parseHoursOfDay } from './hours-of-day.ts'
 import type { LogFolderState } from './new-segment-folder.ts'
@@ -228,9 +228,6 @@ function byteText(bytes: number): string {
   const [size, name] = UNITS.find(([least]) => bytes >= least) ?? [1, 'B']
   return size === 1 ? `${Math.max(0, bytes)} B` : `${(bytes / size).toFixed(1)} ${name}`
 }
-
-const MINUTE_MS = 60_000
-const HOUR_MS = 60 * MINUTE_MS
 
 function ageText(ageMs: number): string {
   if (ageMs >= HOUR_MS) return `${(ageMs / HOUR_MS).toFixed(1)} hours`

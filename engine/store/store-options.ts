@@ -1,5 +1,5 @@
 import { StoreError } from '../base/errors.ts'
-import { alignUp, GIB, MIB } from '../base/units.ts'
+import { alignUp, DAY_MS, GIB, MIB } from '../base/units.ts'
 import { type LogFolderOptions, storeLayout } from '../file/store-layout.ts'
 import {
   BATCH_QUEUE_FILE_BYTES_DEFAULT,
@@ -333,7 +333,6 @@ export type StoreConfig = {
 
 const TIER_TIMES = ['tierReservedMs', 'tierGraceMs'] as const
 
-const DAY_MS = 86_400_000
 const YEAR_DAYS = 365
 
 /** Defaults of {@link StoreOptions}. */

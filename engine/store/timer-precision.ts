@@ -1,13 +1,12 @@
 /** Recognizes a timer wheel that RocketMQ wrote with another `timerPrecisionMs` than 1000. */
 import { join } from 'node:path'
-import { MIB } from '../base/units.ts'
+import { MIB, SECOND_MS } from '../base/units.ts'
 import { type FileSystem, readFully, readWholeFile } from '../file/file-system.ts'
 import { storeLayout } from '../file/store-layout.ts'
 import {
   createTimerSlot,
   readTimerCheck,
   readTimerSlot,
-  SECOND_MS,
   TIMER_SLOT_BYTES,
   TIMER_WHEEL_NAME,
 } from '../format/timer-format.ts'

@@ -10,13 +10,9 @@
  * All steps are synchronous and get the time from the caller.
  */
 import { assert } from '../base/assert.ts'
+import { SECOND_MS } from '../base/units.ts'
 import type { MissingFiles } from '../file/cold-range.ts'
-import {
-  createTimerRecord,
-  createTimerSlot,
-  SECOND_MS,
-  TIMER_SLOT_COUNT,
-} from '../format/timer-format.ts'
+import { createTimerRecord, createTimerSlot, TIMER_SLOT_COUNT } from '../format/timer-format.ts'
 import { createDueMessage, DueHeap, DueKind, type DueMessage } from './due-heap.ts'
 import type { TimerFiles } from './timer-files.ts'
 import { secondOf } from './timer-wheel.ts'

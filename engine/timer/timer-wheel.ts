@@ -5,12 +5,11 @@
  */
 import { assert } from '../base/assert.ts'
 import { StoreError } from '../base/errors.ts'
-import { MIB, PAGE_BYTES } from '../base/units.ts'
+import { MIB, PAGE_BYTES, SECOND_MS } from '../base/units.ts'
 import { type FileSystem, readFully, writeFully } from '../file/file-system.ts'
 import {
   createTimerSlot,
   readTimerSlot,
-  SECOND_MS,
   TIMER_SLOT_BYTES,
   TIMER_SLOT_COUNT,
   TIMER_WHEEL_BYTES,

@@ -2,8 +2,10 @@
  * Reads the entries of the wheel in the order of their slots, to list them. Those of one slot come
  * newest first. Entries that are added behind the scan's place meanwhile are left out.
  */
+
+import { SECOND_MS } from '../base/units.ts'
 import type { MissingFiles } from '../file/cold-range.ts'
-import { createTimerRecord, createTimerSlot, SECOND_MS } from '../format/timer-format.ts'
+import { createTimerRecord, createTimerSlot } from '../format/timer-format.ts'
 import type { TimerFiles } from './timer-files.ts'
 
 /** The first entry of a slot has none before it. */

@@ -1,5 +1,5 @@
 import { performance } from '../../engine/base/real-timers.ts'
-import { GIB, MIB } from '../../engine/base/units.ts'
+import { GIB, MIB, SECOND_MS } from '../../engine/base/units.ts'
 
 /** Shows on standard error how many of the bytes to read are done. */
 export interface ByteProgress {
@@ -8,7 +8,6 @@ export interface ByteProgress {
 }
 
 const LINE_EVERY_MS = 2000
-const MS_PER_SECOND = 1000
 
 /** @param form `bar` becomes `lines` where standard error is no terminal */
 export async function createByteProgress(
@@ -24,7 +23,7 @@ export async function createByteProgress(
 /** Returns the speed since the start as a text. */
 function rateSince(startMs: number): (doneBytes: number) => string {
   return (doneBytes) => {
-    const perSecond = (doneBytes * MS_PER_SECOND) / Math.max(1, performance.now() - startMs)
+    const perSecond = (doneBytes * SECOND_MS) / Math.max(1, performance.now() - startMs)
     return `${(perSecond / MIB).toFixed(0)} MiB/s`
   }
 }

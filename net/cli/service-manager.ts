@@ -2,8 +2,8 @@ import process from 'node:process'
 import { describeError } from '../../engine/base/errors.ts'
 import { stderrLogger } from '../../engine/base/logger.ts'
 import { hrtime, setInterval } from '../../engine/base/real-timers.ts'
+import { US_PER_MS } from '../../engine/base/units.ts'
 
-const US_PER_MS = 1_000
 const NS_PER_US = 1_000n
 
 /** Tells systemd the state of a server (sd_notify). */

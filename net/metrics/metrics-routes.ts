@@ -3,6 +3,7 @@ import { readdirSync } from 'node:fs'
 import { systemErrorCode } from '../../engine/base/errors.ts'
 import { openFilesLimit } from '../../engine/base/host.ts'
 import { systemClock } from '../../engine/base/real-timers.ts'
+import { SECOND_MS } from '../../engine/base/units.ts'
 import type { OpenRoutes, WebAnswer, WebRequest, WebRoutes } from '../web/routes.ts'
 import { alertRules } from './alerts.ts'
 import { grafanaBoard } from './grafana-board.ts'
@@ -11,9 +12,8 @@ import { PROCESS, TABLES } from './series.ts'
 import type { MetricsMemory } from './snapshot-layout.ts'
 import { type Snapshot, SnapshotReader } from './snapshot-reader.ts'
 
-const MS_PER_SECOND = 1e3
 const US_PER_SECOND = 1e6
-const START_SECONDS = Math.round(systemClock() / MS_PER_SECOND - process.uptime())
+const START_SECONDS = Math.round(systemClock() / SECOND_MS - process.uptime())
 
 export interface MetricsRoutesOptions {
   readonly memory: MetricsMemory

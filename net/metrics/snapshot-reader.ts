@@ -1,4 +1,5 @@
 import { hrtime } from '../../engine/base/real-timers.ts'
+import { NS_PER_MS } from '../../engine/base/units.ts'
 import { type HealthCheck, STOPPING, stallChecks } from '../protocol/health.ts'
 import { HEALTH, HEALTH_PROBLEMS, TABLES, type Table } from './series.ts'
 import {
@@ -21,7 +22,6 @@ export interface Snapshot {
 
 const LENGTH_BYTES = Uint16Array.BYTES_PER_ELEMENT
 const TRIES_MAX = 10
-const NS_PER_MS = 1e6
 
 /** Copies snapshots out of shared memory. */
 export class SnapshotReader {

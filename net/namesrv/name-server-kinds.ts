@@ -1,9 +1,9 @@
 /** Kinds of a name server's settings. Its times and texts allow more than those of a broker. */
+
+import { SECOND_MS } from '../../engine/base/units.ts'
 import { parseListener } from '../protocol/advertised-address.ts'
 import { parseExpectedGroup } from '../protocol/expected-brokers.ts'
 import { inUnitsOf, type Kind, listOf, textOf, wholeNumber } from '../settings/kinds.ts'
-
-const SECOND_MS = 1_000
 
 export const milliseconds: Kind<number> = {
   ...wholeNumber(1, Number.MAX_SAFE_INTEGER),

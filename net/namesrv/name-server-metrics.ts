@@ -1,6 +1,7 @@
 /** Metrics of a name server and its controller. They take the same way as those of a broker. */
 import { Lifecycle } from '../../engine/base/lifecycle.ts'
 import { clearInterval, performance, setInterval } from '../../engine/base/real-timers.ts'
+import { SECOND_MS } from '../../engine/base/units.ts'
 import { writeHealth } from '../metrics/health-rows.ts'
 import { startExporter } from '../metrics/metrics-exporter.ts'
 import { CONTROLLER, REGISTRATIONS } from '../metrics/series.ts'
@@ -13,7 +14,6 @@ import { WebThread } from '../web/web-thread.ts'
 import { controllerCheck, expectedGroups, localChecks, readOnlyBrokers } from './health-request.ts'
 import type { NameServerContext } from './name-server-context.ts'
 
-const SECOND_MS = 1_000
 /** Each check costs the members of etcd a write to their logs. */
 const ETCD_CHECK_MS = 5_000
 const EXPOSURE = {

@@ -3,6 +3,7 @@
  * console all show this list. Servers answer GET_HEALTH to everybody, also without a signature.
  */
 import type { StoreErrorCode } from '../../engine/base/errors.ts'
+import { SECOND_MS } from '../../engine/base/units.ts'
 import type { Expiry } from '../remoting/tls/certificate-expiry.ts'
 import { HEALTH_CODES, type HealthCode, listedCodeOf } from './health-codes.ts'
 import { boolean, int32, list, object, type ShapeOf, text, withDefault } from './json-shape.ts'
@@ -95,7 +96,6 @@ export const STOPPING = failing('server', 'SERVER_STOPPING', 'is stopping')
 /** Silence after which clients have timed out, and after which only a restart is left. */
 const UNREADY_AFTER_MS = 3_000
 const DEAD_AFTER_MS = 15_000
-const SECOND_MS = 1_000
 
 /**
  * Only a failing one, for threads that serve the last report of an event loop.

@@ -1,5 +1,6 @@
 /** Kinds of settings: their type, their text in Java's properties, and their allowed values. */
 import { LOG_LEVELS, type LogFormat, type LogLevel } from '../../engine/base/logger.ts'
+import { HOUR_MS, SECOND_MS } from '../../engine/base/units.ts'
 import { isAddressRange } from '../remoting/address-ranges.ts'
 
 /** One kind of value. */
@@ -21,8 +22,6 @@ export interface Kind<Value = unknown> {
 
 const INT32_MAX = 0x7fff_ffff
 const PORT_MAX = 0xffff
-const SECOND_MS = 1_000
-const HOUR_MS = 3_600_000
 /** A hundred years. */
 const HOURS_MAX = 876_000
 

@@ -3,7 +3,8 @@
  * and leave, consumes them and fails for some. A second group polls them, and a third one gets the
  * dead letters.
  */
-import { SECOND_MS } from '../../engine/format/timer-format.ts'
+
+import { SECOND_MS } from '../../engine/base/units.ts'
 import {
   LitePullConsumer,
   type Message,

@@ -2,12 +2,11 @@
 import type { LifecycleStatus } from '../../engine/base/lifecycle.ts'
 import type { Logger } from '../../engine/base/logger.ts'
 import { clearInterval, performance, setInterval } from '../../engine/base/real-timers.ts'
-import { GIB, MIB } from '../../engine/base/units.ts'
+import { GIB, MIB, SECOND_MS } from '../../engine/base/units.ts'
 
 /** Smaller parts are rebuilt too quickly for a report. */
 const REPORTED_BYTES_MIN = 256 * MIB
 const EVERY_MS = 2000
-const MS_PER_SECOND = 1000
 
 /** The part of a store that the report needs. */
 export interface BuildingStore {
@@ -31,7 +30,7 @@ export function reportBuild(
       return
     }
     const doneBytes = Math.min(store.reputOffset, endOffset) - redoFromOffset
-    const seconds = (performance.now() - startMs) / MS_PER_SECOND
+    const seconds = (performance.now() - startMs) / SECOND_MS
     const rate = `${(doneBytes / MIB / seconds).toFixed(0)} MiB/s`
     if (doneBytes < totalBytes) {
       const done = `${gibibytes(doneBytes)} of ${gibibytes(totalBytes)} GiB`

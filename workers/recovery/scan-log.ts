@@ -5,7 +5,7 @@
 import { describeError } from '../../engine/base/errors.ts'
 import type { Logger } from '../../engine/base/logger.ts'
 import { performance } from '../../engine/base/real-timers.ts'
-import { GIB, MIB } from '../../engine/base/units.ts'
+import { GIB, MIB, SECOND_MS } from '../../engine/base/units.ts'
 import type { SegmentFolders } from '../../engine/file/store-layout.ts'
 import type { LogRecoveryInput, LogScanPlan } from '../../engine/log/log-recovery.ts'
 import type { ScannedRun, ScannedRuns } from '../../engine/log/log-run.ts'
@@ -14,7 +14,6 @@ import { createJobWords } from '../threads/thread-throttle.ts'
 
 /** Smaller logs are scanned before threads would be running. */
 const THREADED_SCAN_BYTES_MIN = 256 * MIB
-const MS_PER_SECOND = 1000
 
 /** Data that every thread starts with. */
 export interface ScanSetup extends JobSetup {
@@ -57,7 +56,7 @@ export async function scanAhead(
   try {
     const script = 'recovery/scan-worker'
     const answers = await runJobs<ScanAnswer>(setup, { script, totalBytes, onProgress })
-    const seconds = (performance.now() - startMs) / MS_PER_SECOND
+    const seconds = (performance.now() - startMs) / SECOND_MS
     const rate = (totalBytes / MIB / seconds).toFixed(0)
     const size = (totalBytes / GIB).toFixed(1)
     logger.info(`scanned ${size} GiB of the log in ${seconds.toFixed(1)} s, ${rate} MiB/s`)

@@ -34,9 +34,7 @@
 import { assert } from '../../engine/base/assert.ts'
 import { hrtime } from '../../engine/base/real-timers.ts'
 import { HISTOGRAM_BYTES, TimeHistogram } from '../../engine/base/time-histogram.ts'
-import { I64_BYTES } from '../../engine/base/units.ts'
-
-const NS_PER_MS = 1e6
+import { I64_BYTES, NS_PER_MS } from '../../engine/base/units.ts'
 
 const Offsets = {
   WRITTEN: 0,

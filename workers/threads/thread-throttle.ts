@@ -1,6 +1,6 @@
 import { performance } from '../../engine/base/real-timers.ts'
 import type { Throttle } from '../../engine/base/throttle.ts'
-import { MIB } from '../../engine/base/units.ts'
+import { MIB, SECOND_MS } from '../../engine/base/units.ts'
 
 /** Words that the event loop shares with the threads that run its jobs. */
 export const JobWord = {
@@ -33,7 +33,6 @@ export function giveWay(words: Int32Array): void {
 
 /** While clients wait for the disk, a thread is slower by this factor. It never stands still. */
 const GIVING_WAY_FACTOR = 16
-const MS_PER_SECOND = 1000
 /** After a delay, a thread catches up by at most this time. */
 const BEHIND_MS_MAX = 100
 
@@ -72,7 +71,7 @@ export class ThreadThrottle implements Throttle {
     const waitingReads = Atomics.load(this.#words, JobWord.WAITING_READS)
     const factor = waitingReads === this.#waitingReads ? 1 : GIVING_WAY_FACTOR
     this.#waitingReads = waitingReads
-    this.#dueMs = dueMs + (factor * bytes * MS_PER_SECOND) / this.#bytesPerSecond
+    this.#dueMs = dueMs + (factor * bytes * SECOND_MS) / this.#bytesPerSecond
     if (this.#dueMs - nowMs > 1) this.sleep(this.#dueMs - nowMs)
     return !this.isStopped
   }

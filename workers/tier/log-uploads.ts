@@ -1,7 +1,7 @@
 /** Uploads parts of the local log, and describes them for the manifest. */
 import { StoreError } from '../../engine/base/errors.ts'
 import { nextTurn, performance, sleep, systemClock } from '../../engine/base/real-timers.ts'
-import { alignDown, MIB } from '../../engine/base/units.ts'
+import { alignDown, MIB, SECOND_MS } from '../../engine/base/units.ts'
 import { readFully } from '../../engine/file/file-system.ts'
 import { findSegment } from '../../engine/file/store-layout.ts'
 import { BuiltCounts } from '../../engine/queue/built-counts.ts'
@@ -26,7 +26,6 @@ import type { Snapshot, TierSetup } from './tier-setup.ts'
 
 /** A piece of the tail of this size is not uploaded again as a part of a larger one. */
 const FINAL_PIECE_BYTES = 4 * MIB
-const MS_PER_SECOND = 1_000
 /** How far uploads may run ahead of their limit, or catch up with it. */
 const BURST_MS = 20
 const TURN_MS = 50
@@ -154,7 +153,7 @@ export class LogUploads {
   /** Uploads that run at the same time take turns, so the tail does not wait for a segment. */
   async #throttle(lengthBytes: number): Promise<void> {
     for (let restBytes = lengthBytes; restBytes > 0; ) {
-      const bytesPerMs = Number(Atomics.load(this.#setup.rate, 0)) / MS_PER_SECOND
+      const bytesPerMs = Number(Atomics.load(this.#setup.rate, 0)) / SECOND_MS
       if (bytesPerMs === 0) return
       const turnBytes = Math.min(restBytes, Math.ceil(TURN_MS * bytesPerMs))
       restBytes -= turnBytes

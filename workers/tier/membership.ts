@@ -5,7 +5,7 @@ import { isAbsolute } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { StoreError, systemErrorCode } from '../../engine/base/errors.ts'
 import { performance, systemClock } from '../../engine/base/real-timers.ts'
-import { alignDown } from '../../engine/base/units.ts'
+import { alignDown, HOUR_MS } from '../../engine/base/units.ts'
 import { unlessFull } from '../../engine/file/disk-reserve.ts'
 import { readWholeFile } from '../../engine/file/file-system.ts'
 import { realPath } from '../../engine/file/real-path.ts'
@@ -39,7 +39,6 @@ import type { TierSetup, TierView } from './tier-setup.ts'
 /** Clocks that differ by less count as equal. */
 const CLOCK_ERROR_MS = 300_000
 const EARLIER_ADVICE = 'Within the grace period, "agena store tier fetch --at" gets it back'
-const MS_PER_HOUR = 3_600_000
 
 export class Membership {
   readonly shared: SharedManifest
@@ -385,7 +384,7 @@ function* surprisesOf(
   const reservedMs = manifest.times!.tierReservedMs
   if (config.expire && reservedMs > config.tierReservedMs) {
     const setting = 'tieredStoreFileReservedTime (tierReservedMs)'
-    const hours = reservedMs / MS_PER_HOUR
+    const hours = reservedMs / HOUR_MS
     yield `the tier keeps segments for ${hours} hours, since ${setting} is not set`
   }
   if (manifest.number === 1 && range.endOffset === 0 && isAbsolute(config.tier)) {

@@ -1,9 +1,9 @@
 /** Registers gRPC clients like all others, so that admin tools and transaction checks find them. */
 
 import { performance } from '../../../engine/base/real-timers.ts'
+import { SECOND_MS } from '../../../engine/base/units.ts'
 import { javaHash } from '../../../engine/format/java-hash.ts'
 import { flawOfLiteTopic } from '../../../engine/format/light-names.ts'
-import { SECOND_MS } from '../../../engine/format/timer-format.ts'
 import type { GroupSettings, Membership } from '../../grpc/operations.ts'
 import { transactionIdOf } from '../../grpc/protocol/broker-names.ts'
 import { Code, liteUnsupported, StatusError } from '../../grpc/protocol/status.ts'

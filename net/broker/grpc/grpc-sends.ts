@@ -1,8 +1,9 @@
 /**
  * Sends of gRPC producers: finds their topic and queue, and gives them to {@link SendOperation}.
  */
+
+import { SECOND_MS } from '../../../engine/base/units.ts'
 import { offsetMessageIdOf } from '../../../engine/format/message-id.ts'
-import { SECOND_MS } from '../../../engine/format/timer-format.ts'
 import { transactionIdOf } from '../../grpc/protocol/broker-names.ts'
 import {
   copyOfRequest,

@@ -8,6 +8,7 @@
  */
 import { type Link, LinkedList, unlink } from '../../../engine/base/linked-list.ts'
 import { clearTimeout, performance, setTimeout } from '../../../engine/base/real-timers.ts'
+import { SECOND_MS } from '../../../engine/base/units.ts'
 import {
   describeRates,
   RATE_LIMITED,
@@ -17,7 +18,6 @@ import {
 } from '../../protocol/rate-limit.ts'
 import { TokenBucket } from './token-bucket.ts'
 
-const SECOND_MS = 1000
 /** Above 0 for consumers, which would otherwise fetch each message with a request of its own. */
 const FLOORS_MS = { send: -SEND_DELAY_MS_MAX, consume: 50 } as const
 /** The line moves at most this often. */

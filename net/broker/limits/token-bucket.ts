@@ -1,4 +1,4 @@
-const SECOND_MS = 1000
+import { SECOND_MS } from '../../../engine/base/units.ts'
 
 /**
  * Fills at a constant rate, and holds the tokens of one second. It can be overdrawn by any amount,

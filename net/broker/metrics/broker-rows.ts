@@ -3,6 +3,7 @@ import { describeError } from '../../../engine/base/errors.ts'
 import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { performance, systemClock } from '../../../engine/base/real-timers.ts'
+import { SECOND_MS } from '../../../engine/base/units.ts'
 import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { APPENDS, BROKER, DISK_READS, DISKS, FLUSHES, OWN_READS } from '../../metrics/series.ts'
 import type { SnapshotWriter } from '../../metrics/snapshot-writer.ts'
@@ -26,7 +27,6 @@ export interface BrokerRowsParts {
 }
 
 const DISK_CHECK_MS = 10_000
-const SECOND_MS = 1000
 const NO_MESSAGE = { offset: -1, storedMs: Number.NaN }
 
 /** Figures of the whole broker. */

@@ -3,6 +3,7 @@
  * minute, a part of them in each second.
  */
 
+import { SECOND_MS } from '../../../engine/base/units.ts'
 import { CONSUMERS } from '../../metrics/series.ts'
 import type { SnapshotWriter } from '../../metrics/snapshot-writer.ts'
 import { checkJsonSize } from '../../protocol/body-limits.ts'
@@ -27,7 +28,6 @@ const ROUND_MS = 60_000
 const SECONDS_PER_ROUND = 60
 /** Few consumers are all asked at once. */
 const CALLS_PER_SECOND_MIN = 10
-const SECOND_MS = 1000
 
 /** Figures of one group and topic. */
 class Sum {

@@ -1,5 +1,6 @@
 import { createHistogram, type RecordableHistogram } from 'node:perf_hooks'
 import { clearTimeout, performance, setTimeout } from '../../../engine/base/real-timers.ts'
+import { SECOND_MS, US_PER_MS } from '../../../engine/base/units.ts'
 
 /** Time between two samples. */
 const STEP_MS = 10
@@ -8,8 +9,6 @@ const IDLE_STEP_COUNT = 30
 /** The samples themselves stay well below this share of the time. */
 const BUSY_SHARE = 0.05
 const WINDOW_MS = 60_000
-const MS_PER_SECOND = 1e3
-const US_PER_MS = 1e3
 /** A histogram has no zero. */
 const PUNCTUAL_US = 1
 
@@ -30,14 +29,14 @@ export class EventLoopWatch {
 
   /** Time in which the event loop was busy since the start of the process. */
   get busySeconds(): number {
-    return performance.eventLoopUtilization().active / MS_PER_SECOND
+    return performance.eventLoopUtilization().active / SECOND_MS
   }
 
   /** The delay that this share of the last one to two minutes' samples had at most. */
   delaySeconds(share: number): number {
     const [longest] = this.#windows
     const delayUs = Math.max(0, longest.percentile(100 * share) - PUNCTUAL_US)
-    return delayUs / US_PER_MS / MS_PER_SECOND
+    return delayUs / US_PER_MS / SECOND_MS
   }
 
   /** Call it once a second. */

@@ -4,6 +4,7 @@ import { describeError } from '../../../engine/base/errors.ts'
 import { spareThreadsMax, usableCores } from '../../../engine/base/host.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { clearTimeout, performance, setTimeout } from '../../../engine/base/real-timers.ts'
+import { SECOND_MS } from '../../../engine/base/units.ts'
 import { fileAccess } from '../../../engine/file/file-access.ts'
 import { NETWORK_THREADS } from '../../metrics/series.ts'
 import type { SnapshotWriter } from '../../metrics/snapshot-writer.ts'
@@ -29,7 +30,6 @@ const MOVE_PAUSE_MS = 1
 const LOADED_SHARE = 0.1
 /** No thread starts for this long after one has failed to. */
 const START_PAUSE_MS = 60_000
-const SECOND_MS = 1000
 const EVENT_LOOP = 'event-loop'
 
 export interface ThreadPlan {

@@ -31,6 +31,7 @@ import { describeError } from '../../../engine/base/errors.ts'
 import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { performance } from '../../../engine/base/real-timers.ts'
+import { HOUR_MS } from '../../../engine/base/units.ts'
 import { unlessFull } from '../../../engine/file/disk-reserve.ts'
 import type { FileSystem } from '../../../engine/file/file-system.ts'
 import { replaceSmallFile } from '../../../engine/file/replace-small-file.ts'
@@ -67,7 +68,6 @@ import { topicAndGroup } from './offset-table.ts'
 
 /** Hours of operation as a master for which consumers may return with an old offset. */
 const WATCHED_HOURS = 72
-const HOUR_MS = 3_600_000
 /** Before a seek, a client may search a time and then ask for the end. */
 const TOLD_COUNT_MAX = 4
 /** The reader of a group that does not broadcast. */

@@ -1,6 +1,5 @@
 import { performance } from '../../../engine/base/real-timers.ts'
-
-const SECOND_MS = 1_000
+import { SECOND_MS } from '../../../engine/base/units.ts'
 
 /** Bytes of the log that went over a connection in the last second. */
 export class TransferRate {

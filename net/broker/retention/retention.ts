@@ -5,6 +5,7 @@
  */
 import { describeError } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
+import { SECOND_MS } from '../../../engine/base/units.ts'
 import { countedNameOf, LIGHT_PREFIX } from '../../../engine/format/light-names.ts'
 import type { RetentionDecision } from '../../../engine/store/retention.ts'
 import type { DeletionCause, Holder, SegmentRange } from '../../../workers/retention/holds.ts'
@@ -25,7 +26,6 @@ import { type GroupQueue, type LossReason, LostMessages } from './lost-messages.
 import { SegmentGuard } from './segment-guard.ts'
 import { TopicLifetimes } from './topic-lifetimes.ts'
 
-const MS_PER_SECOND = 1_000
 const REASONS: Readonly<Record<DeletionCause, LossReason>> = {
   age: 'age',
   space: 'space',
@@ -200,7 +200,7 @@ export class Retention implements Capability, Holder {
       const [topic, group] = topicAndGroup(key)
       for (const [reason, count] of counts) write(LOSSES, [group, topic, reason], count)
       const lastMs = [...queues.values()].reduce((ms, queue) => Math.max(ms, queue.lastMs), 0)
-      write(LAST_LOSSES, [group, topic], lastMs / MS_PER_SECOND)
+      write(LAST_LOSSES, [group, topic], lastMs / SECOND_MS)
       yield
     }
     for (const [topic, group, count] of this.#forecast.totals()) {

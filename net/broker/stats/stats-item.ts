@@ -1,3 +1,5 @@
+import { HOUR_MS, MINUTE_MS, SECOND_MS } from '../../../engine/base/units.ts'
+
 /** Growth of one counter in a period (Java: StatsSnapshot, BrokerStatsItem). */
 export interface PeriodStats {
   readonly sum: number
@@ -12,10 +14,6 @@ interface Sample {
   readonly value: number
   readonly times: number
 }
-
-const SECOND_MS = 1000
-const MINUTE_MS = 60 * SECOND_MS
-const HOUR_MS = 60 * MINUTE_MS
 
 /** Time between two samples for each of the three periods, in milliseconds (Java: StatsItemSet). */
 export const MINUTE_SAMPLE_MS = 10 * SECOND_MS

@@ -1,6 +1,5 @@
+import { SECOND_MS } from '../../../engine/base/units.ts'
 import { StatsItem } from './stats-item.ts'
-
-const SECOND_MS = 1000
 
 /** Plain numbers, which the hot path increases. */
 export class TrafficCount {

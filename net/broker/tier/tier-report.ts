@@ -1,5 +1,6 @@
 /** Shows the state of the tier in health checks, `brokerStatus` and metrics, in every role. */
 import { describeError } from '../../../engine/base/errors.ts'
+import { SECOND_MS } from '../../../engine/base/units.ts'
 import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import type { TierStatus } from '../../../workers/tier/tier-status.ts'
 import { TIER } from '../../metrics/series.ts'
@@ -11,7 +12,6 @@ import type { RuntimeRows } from '../base/runtime-rows.ts'
 /** Uploads are slow when their lag exceeds both. A whole segment may take several intervals. */
 const SLOW_INTERVAL_COUNT = 3
 const SLOW_MS_MIN = 60_000
-const SECOND_MS = 1_000
 
 export function reportTier(store: ThreadedStore): Capability {
   const tier = store.tier

@@ -1,5 +1,5 @@
 /** The second and the millisecond in which a message is delivered. */
-import { SECOND_MS } from '../../../engine/format/timer-format.ts'
+import { SECOND_MS } from '../../../engine/base/units.ts'
 
 /** The time of the slot of a message: the last whole second before its delivery. */
 export function slotMsOf(deliveryMs: number): number {

@@ -3,9 +3,8 @@
  * commit log, so that none comes twice after a kill or a failover.
  */
 import { nextTurn, sleep } from '../../../engine/base/real-timers.ts'
-import { KIB } from '../../../engine/base/units.ts'
+import { KIB, SECOND_MS } from '../../../engine/base/units.ts'
 import type { RecordView } from '../../../engine/format/record-decoder.ts'
-import { SECOND_MS } from '../../../engine/format/timer-format.ts'
 import { type LogScanner, ScanStep } from '../../../engine/log/log-scanner.ts'
 import { secondOf } from '../../../engine/timer/timer-wheel.ts'
 import { isPassing } from '../../../workers/read/patient-reads.ts'

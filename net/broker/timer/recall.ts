@@ -7,8 +7,9 @@
  * allows a recall in the last second, finds repeated sends of the message, and makes a repeated
  * recall store nothing.
  */
+
+import { SECOND_MS } from '../../../engine/base/units.ts'
 import { PropertyName } from '../../../engine/format/message-const.ts'
-import { SECOND_MS } from '../../../engine/format/timer-format.ts'
 import { secondOf } from '../../../engine/timer/timer-wheel.ts'
 import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { decodeHeader, encodeHeaderFields } from '../../protocol/header-table.ts'

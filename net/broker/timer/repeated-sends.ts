@@ -2,9 +2,10 @@
  * The sends of one message. Java's producer keeps the unique id when it repeats a send, and a delay
  * then counts from the new send. So the same message can wait in several slots.
  */
+
+import { SECOND_MS } from '../../../engine/base/units.ts'
 import { PropertyName } from '../../../engine/format/message-const.ts'
 import type { StoredMessage } from '../../../engine/format/stored-message.ts'
-import { SECOND_MS } from '../../../engine/format/timer-format.ts'
 import { isTombstone, timedKeyOf } from './timed-key.ts'
 import { MOVED_FROM } from './timed-record.ts'
 

@@ -4,7 +4,8 @@
  * the window of each part of the timer topic is replicated: it depends on settings, which can
  * change.
  */
-import { SECOND_MS } from '../../../engine/format/timer-format.ts'
+
+import { SECOND_MS } from '../../../engine/base/units.ts'
 import { rolledSlotMs, type TimedMessage } from '../../../engine/timer/timer-slots.ts'
 
 /**

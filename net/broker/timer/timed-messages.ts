@@ -3,8 +3,9 @@
  * queue that they are for, and the second and millisecond of their delivery
  * (HookUtils.transformTimerMessage).
  */
+
+import { SECOND_MS } from '../../../engine/base/units.ts'
 import { PROPERTIES_MAX_BYTES } from '../../../engine/format/record-format.ts'
-import { SECOND_MS } from '../../../engine/format/timer-format.ts'
 import { encodeRecallHandle } from '../../protocol/recall-message.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { RETRY_PREFIX, TIMER_TOPIC } from '../../protocol/system-topics.ts'

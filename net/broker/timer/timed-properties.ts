@@ -1,4 +1,6 @@
 /** The properties of messages with a delivery time, as clients send them and as they are stored. */
+
+import { SECOND_MS } from '../../../engine/base/units.ts'
 import { PropertyName } from '../../../engine/format/message-const.ts'
 import {
   decodeProperties,
@@ -9,7 +11,6 @@ import {
 } from '../../../engine/format/properties-codec.ts'
 import type { RecordSource } from '../../../engine/format/record-encoder.ts'
 import { PROPERTIES_MAX_BYTES, TOPIC_MAX_BYTES_V2 } from '../../../engine/format/record-format.ts'
-import { SECOND_MS } from '../../../engine/format/timer-format.ts'
 import { copyBytes } from '../../../engine/simd/copy-bytes.ts'
 import { DECIMAL_BYTES_MAX, readDecimal, writeDecimal } from '../../remoting/decimal.ts'
 import { MOVED_FROM } from './timed-record.ts'

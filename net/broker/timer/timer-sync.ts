@@ -3,11 +3,8 @@
  * there. Slaves ask for both.
  */
 import { systemClock } from '../../../engine/base/real-timers.ts'
-import {
-  encodeTimerCheck,
-  SECOND_MS,
-  timerCheckForSlave,
-} from '../../../engine/format/timer-format.ts'
+import { SECOND_MS } from '../../../engine/base/units.ts'
+import { encodeTimerCheck, timerCheckForSlave } from '../../../engine/format/timer-format.ts'
 import { encodeBody } from '../../protocol/json-shape.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'

@@ -1,4 +1,6 @@
 /** The attributes of topics (TopicAttributes), and the values that this broker does not support. */
+
+import { MINUTE_MS } from '../../../engine/base/units.ts'
 import type { AttributeChange } from '../../protocol/attribute-changes.ts'
 import { parseReserveTime, RESERVE_TIME } from '../../protocol/reserve-time.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
@@ -14,7 +16,6 @@ import type { BrokerConfig } from '../options/broker-options.ts'
 
 const NONE = -1n
 const LITE_EXPIRATION = 'lite.topic.expiration'
-const MINUTE_MS = 60_000
 const LITE_EXPIRATION_MINUTES_MAX = 43_200n
 /** How the queues of a topic store batches (CQType). */
 const QUEUE_TYPE = 'queue.type'

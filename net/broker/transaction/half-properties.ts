@@ -1,5 +1,6 @@
 /** Reads the properties of half messages that transactions need. */
 import { type Clock, performance, systemClock } from '../../../engine/base/real-timers.ts'
+import { SECOND_MS } from '../../../engine/base/units.ts'
 import { PropertyName } from '../../../engine/format/message-const.ts'
 import { PropertyFinder } from '../../../engine/format/properties-codec.ts'
 import type { RecordView } from '../../../engine/format/record-decoder.ts'
@@ -25,7 +26,6 @@ const NAMES = [
   PropertyName.CHECK_IMMUNITY_TIME_IN_SECONDS,
   PropertyName.TRANSACTION_PREPARED_QUEUE_OFFSET,
 ]
-const SECOND_MS = 1000
 
 export class HalfProperties {
   readonly finder = new PropertyFinder(NAMES)

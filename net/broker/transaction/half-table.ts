@@ -9,9 +9,9 @@
  * nobody is asked about a decided message.
  */
 import { assert } from '../../../engine/base/assert.ts'
+import { SECOND_MS } from '../../../engine/base/units.ts'
 
 const CAPACITY_MIN = 1024
-const SECOND_MS = 1000
 
 /** The state of a half message. */
 export const HalfState = {

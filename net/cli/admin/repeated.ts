@@ -1,6 +1,5 @@
 import { sleep } from '../../../engine/base/real-timers.ts'
-
-const MS_PER_SECOND = 1000
+import { SECOND_MS } from '../../../engine/base/units.ts'
 
 /** Asks once, or again and again when there is an interval in seconds. */
 export async function* repeated<T>(
@@ -10,7 +9,7 @@ export async function* repeated<T>(
   yield await ask()
   if (intervalSeconds === undefined) return
   for (;;) {
-    await sleep(intervalSeconds * MS_PER_SECOND)
+    await sleep(intervalSeconds * SECOND_MS)
     yield await ask()
   }
 }

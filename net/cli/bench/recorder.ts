@@ -1,4 +1,5 @@
 import { performance, sleep } from '../../../engine/base/real-timers.ts'
+import { SECOND_MS, US_PER_MS } from '../../../engine/base/units.ts'
 import {
   type Latencies,
   latenciesAt,
@@ -41,8 +42,6 @@ export interface Round {
 /** Runs a load. Returns the figures that it knows better than the recorder. */
 export type Work = () => Promise<Partial<Measurement>>
 
-const SECOND_MS = 1000
-const US_PER_MS = 1000
 /** The rates of a shorter rest at the end are too coarse for a chart. */
 const CHARTED_MS_MIN = 250
 const SPACE_CHECK_SECONDS = 5

@@ -1,4 +1,4 @@
-import { MIB } from '../../../engine/base/units.ts'
+import { MIB, SECOND_MS, US_PER_MS } from '../../../engine/base/units.ts'
 import { labelledLines } from '../output-width.ts'
 import type { DiskFigures } from './disk-account.ts'
 import type { LatencySummary, SecondP99 } from './latency-log.ts'
@@ -71,9 +71,6 @@ export interface BenchReport extends Omit<LoadFigures, 'bytes'> {
   readonly generatorCpuUsPerMessage: number
 }
 
-const US_PER_MS = 1000
-const MS_PER_SECOND = 1000
-
 /** The report as text for a terminal with `width` columns. */
 export function formatReport(report: BenchReport, width = Number.POSITIVE_INFINITY): string {
   const rows = reportRows(report).flatMap(([label, value]) =>
@@ -96,7 +93,7 @@ export function formatMicroseconds(us: number): string {
 function reportRows(report: BenchReport): (readonly [label: string, value: string | undefined])[] {
   const { benchmark, topic, topicCount = 1, hostSync, endToEnd, secondP99, stored, disk } = report
   const topics = topicCount === 1 ? `topic ${topic}` : `${topicCount} topics ${topic}…`
-  const seconds = (report.elapsedMs / MS_PER_SECOND).toFixed(1)
+  const seconds = (report.elapsedMs / SECOND_MS).toFixed(1)
   const mib = (report.bytesPerSecond / MIB).toFixed(1)
   const { brokerRssAnonBytes: rssBytes } = report
   return [
@@ -161,7 +158,7 @@ function formatConditions(report: BenchReport): string {
 
 function formatDisk(report: BenchReport, { flushCount, writtenBytes }: DiskFigures): string {
   const perAck = (flushCount * report.batchCount) / report.messageCount
-  const elapsedSeconds = report.elapsedMs / MS_PER_SECOND
+  const elapsedSeconds = report.elapsedMs / SECOND_MS
   const rate = (writtenBytes / MIB / elapsedSeconds).toFixed(1)
   const flushes = `${formatCount(flushCount)} flushes, ${perAck.toFixed(4)} per ack`
   const log = report.logBytes

@@ -1,13 +1,12 @@
 import { writeFileSync } from 'node:fs'
 import * as hdr from 'hdr-histogram-js'
+import { NS_PER_MS, SECOND_MS } from '../../../engine/base/units.ts'
 
 /** Latencies are recorded in nanoseconds, with three significant digits, up to this. */
 const LATENCY_NS_MAX = 600 * 10 ** 9
 const SIGNIFICANT_DIGITS = 3
 const BUCKET_BITS = 64
-const NS_PER_MS = 10 ** 6
 const NS_PER_US = 1000
-const MS_PER_SECOND = 1000
 
 /** Percentiles of latencies, in microseconds. */
 export interface LatencySummary {
@@ -69,8 +68,8 @@ export class LatencyLog {
     this.#total.add(this.#interval)
     this.#writer?.outputIntervalHistogram(
       this.#interval,
-      this.#intervalStartMs / MS_PER_SECOND,
-      nowMs / MS_PER_SECOND,
+      this.#intervalStartMs / SECOND_MS,
+      nowMs / SECOND_MS,
       NS_PER_MS,
     )
     this.#interval.reset()

@@ -3,8 +3,8 @@
  * machine started. `performance.now()` is the same clock, but counts from the start of its process.
  */
 import { hrtime, performance } from '../../../engine/base/real-timers.ts'
+import { NS_PER_MS } from '../../../engine/base/units.ts'
 
-const NS_PER_MS = 1e6
 const TRY_COUNT = 100
 const OFFSET_MS = offsetMs()
 

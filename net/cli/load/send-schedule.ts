@@ -1,5 +1,6 @@
 import { writeFileSync } from 'node:fs'
 import { setImmediate, setTimeout } from '../../../engine/base/real-timers.ts'
+import { SECOND_MS } from '../../../engine/base/units.ts'
 
 /** Closer to the next request than this, no timer is used: Node's are up to a millisecond late,
  *  which would count as latency. */
@@ -12,7 +13,6 @@ const NAP_LATE_MS = 0.03
 /** How late the kernel may end a sleep of this thread (proc(5)). */
 const TIMER_SLACK_PATH = '/proc/self/timerslack_ns'
 const TIMER_SLACK_NS = '1'
-const MS_PER_SECOND = 1000
 
 /**
  * How to wait for the next request. `spin` uses a whole core. `nap` sleeps until just before the
@@ -34,7 +34,7 @@ export class SendSchedule {
   #sentCount = 0
 
   constructor(requestsPerSecond: number, startMs: number, waiting: Waiting = 'spin') {
-    this.#intervalMs = MS_PER_SECOND / requestsPerSecond
+    this.#intervalMs = SECOND_MS / requestsPerSecond
     this.#startMs = startMs
     this.#waiting = waiting
     if (waiting !== 'spin') sharpenNaps()

@@ -2,7 +2,7 @@ import { closeSync, fdatasyncSync, fsyncSync, openSync, rmSync, writeSync } from
 import { join } from 'node:path'
 import { pid } from 'node:process'
 import { performance } from '../../../engine/base/real-timers.ts'
-import { PAGE_BYTES } from '../../../engine/base/units.ts'
+import { PAGE_BYTES, US_PER_MS } from '../../../engine/base/units.ts'
 
 /** The latency of small durable writes on a disk. */
 export interface SyncProbe {
@@ -14,7 +14,6 @@ export interface SyncProbe {
 
 const PAGE_COUNT = 256
 const DURATION_MS_MAX = 1000
-const US_PER_MS = 1000
 
 /** Measures in `directory` for at most a second; its file is removed. @throws a system error */
 export function probeSync(directory: string): SyncProbe {

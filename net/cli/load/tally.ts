@@ -1,3 +1,5 @@
+import { NS_PER_MS } from '../../../engine/base/units.ts'
+
 /**
  * Identifies a multiset of messages, whatever their order. Each body begins with the time when its
  * send was due, so producers and consumers can both add up a hash of that time.
@@ -7,8 +9,6 @@ export interface Tally {
   /** The sum of the hashes, modulo 2^32. */
   readonly checksum: number
 }
-
-const NS_PER_MS = 1e6
 
 export class MessageTally implements Tally {
   count = 0

@@ -1,4 +1,6 @@
 /** `agena store tier list`. It reads only one manifest. */
+
+import { HOUR_MS } from '../../../engine/base/units.ts'
 import {
   endOf,
   type LogPiece,
@@ -10,8 +12,6 @@ import { listStates, type TierState } from '../../../workers/tier/shared-manifes
 import { fittingTable, formatBytes, formatTime } from '../inspect/format-inspection.ts'
 import { labelledLines, outputWidth } from '../output-width.ts'
 import type { FoundTier, TierArguments, TierOutput } from './found-tier.ts'
-
-const MS_PER_HOUR = 3_600_000
 
 export interface ListArguments extends TierArguments {
   readonly queues?: boolean
@@ -122,7 +122,7 @@ function formatListing(listing: TierListing, width: number): string {
 }
 
 function hoursOf(ms: number): string {
-  return `${Number((ms / MS_PER_HOUR).toFixed(3))} h`
+  return `${Number((ms / HOUR_MS).toFixed(3))} h`
 }
 
 function sizeOf({ startOffset, endOffset }: Range): string {

@@ -1,7 +1,7 @@
+import { SECOND_MS } from '../../../engine/base/units.ts'
 import type { ConsumeStatus } from '../../protocol/consumer-running-info.ts'
 import { PeriodCounter } from './period-counter.ts'
 
-const SECOND_MS = 1_000
 /** Java's StatsItemSet takes six samples of a minute, and of an hour. */
 const MINUTE_STEP_MS = 10_000
 const HOUR_STEP_MS = 600_000

@@ -1,4 +1,4 @@
-import { KIB, MIB } from '../../../engine/base/units.ts'
+import { KIB, MIB, MINUTE_MS } from '../../../engine/base/units.ts'
 import { inNamespace, parseClientOptions } from '../instance/client-options.ts'
 import {
   type Filled,
@@ -152,7 +152,6 @@ export const PUSH_CONSUMER_DEFAULTS = Object.freeze({
   closeTimeoutMs: 10_000,
 }) satisfies Partial<PushConsumerConfig>
 
-const MINUTE_MS = 60_000
 export const CONSUME_MODES: ReadonlySet<unknown> = new Set<ConsumeMode>(['concurrently', 'orderly'])
 
 /** Limits of a queue's pause, in milliseconds

@@ -1,6 +1,7 @@
 /** The settings that a client sends on its telemetry stream, and those that it gets back. */
 
 import { systemClock } from '../../../engine/base/real-timers.ts'
+import { SECOND_MS } from '../../../engine/base/units.ts'
 import { LITE_TOPIC_LENGTH_MAX } from '../../../engine/format/light-names.ts'
 import type { GroupSettings, Membership } from '../operations.ts'
 import { ClientType, filterOf, nameOf, type Settings, timeOf } from '../protocol/messages.ts'
@@ -28,7 +29,6 @@ const PRODUCER_BACKOFF = {
 }
 /** Up to this version, the Node.js client takes the seconds of a back-off for milliseconds. */
 const NODE_WITH_WRONG_UNIT = /^1\.0\.[0-8]$/
-const SECOND_MS = 1000
 
 export function isNodeClient(settings: Settings): boolean {
   return languageOf(settings) === 'NODE_JS'

@@ -2,6 +2,8 @@
  * Types of the messages of `apache.rocketmq.v2`, as far as the service uses them. A decoded message
  * has a default for each missing field: null if it is optional or a message, otherwise empty.
  */
+
+import { SECOND_MS } from '../../../engine/base/units.ts'
 import {
   ENCODING_GZIP,
   ENCODING_IDENTITY,
@@ -39,7 +41,6 @@ export interface Time {
   readonly nanos: number
 }
 
-export const SECOND_MS = 1000
 export const MS_NANOS = 1_000_000
 
 export function msOf({ seconds, nanos }: Time): number {

@@ -1,9 +1,10 @@
 /** Writes the responses of a call field by field, each behind gRPC's prefix. */
 import { assert } from '../../../engine/base/assert.ts'
+import { SECOND_MS } from '../../../engine/base/units.ts'
 import { copyBytes } from '../../../engine/simd/copy-bytes.ts'
 import { PAYLOAD_BYTES_MAX } from '../http2/frames.ts'
 import { PREFIX_BYTES, writePrefix } from '../transport/message-prefix.ts'
-import { MS_NANOS, SECOND_MS } from './messages.ts'
+import { MS_NANOS } from './messages.ts'
 import { OK, type Status } from './status.ts'
 import { TIME_NANOS, TIME_SECONDS } from './tags.ts'
 import { lengthTag, varintBytes, varintTag, writeField, writeVarint } from './wire.ts'

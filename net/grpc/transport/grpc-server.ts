@@ -2,7 +2,7 @@
 import type { Socket } from 'node:net'
 import type { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import { performance } from '../../../engine/base/real-timers.ts'
-import { MIB } from '../../../engine/base/units.ts'
+import { MIB, SECOND_MS } from '../../../engine/base/units.ts'
 import { normaliseHost } from '../../remoting/address.ts'
 import type { ClientSocket } from '../../remoting/client-socket.ts'
 import { LoneClient } from '../../remoting/lone-client.ts'
@@ -23,7 +23,6 @@ const REQUEST_BYTES_MIN = 32 * MIB
 const ENVELOPE_BYTES = MIB
 /** Time for the calls in progress when the broker stops. */
 const CLOSE_MS = 2000
-const SECOND_MS = 1000
 
 export interface ServerParts extends EntranceParts {
   readonly broker: Pick<Operations, 'admit' | 'open' | 'callerOf' | 'statusOf' | 'threads'>

@@ -6,6 +6,7 @@ import { generateKeyPairSync, randomBytes, sign, X509Certificate } from 'node:cr
 import type { SecureContextOptions } from 'node:tls'
 import forge from 'node-forge'
 import { systemClock } from '../../../engine/base/real-timers.ts'
+import { DAY_MS } from '../../../engine/base/units.ts'
 
 type Value = forge.asn1.Asn1
 
@@ -15,7 +16,6 @@ const ECDSA_WITH_SHA256 = '1.2.840.10045.4.3.2'
 const COMMON_NAME = '2.5.4.3'
 const NAME = 'Agena, self-signed'
 const SERIAL_BYTES = 16
-const DAY_MS = 86_400_000
 /** The value for a certificate that does not expire. */
 const NEVER = '99991231235959Z'
 

@@ -1,8 +1,8 @@
 /** When the certificates of a server stop being valid, and from when on it warns of that. */
 import type { X509Certificate } from 'node:crypto'
 import { systemClock } from '../../../engine/base/real-timers.ts'
+import { DAY_MS } from '../../../engine/base/units.ts'
 
-const DAY_MS = 86_400_000
 const WARNING_MS_MAX = 21 * DAY_MS
 /** Automatic renewal usually begins with a third of the lifetime left, and must come first. */
 const WARNING_SHARE_MAX = 1 / 4

@@ -13,8 +13,7 @@
  * which is then looked up for the next one.
  */
 import { assert } from '../../../../engine/base/assert.ts'
-import { I32_BYTES, KIB } from '../../../../engine/base/units.ts'
-import { SECOND_MS } from '../../../../engine/format/timer-format.ts'
+import { I32_BYTES, KIB, SECOND_MS } from '../../../../engine/base/units.ts'
 import type { CommitLog, StagingRoom } from '../../../../engine/log/commit-log.ts'
 import { copyBytes } from '../../../../engine/simd/copy-bytes.ts'
 import type { Call, LinearMemory } from '../../../../engine/simd/linear-memory.ts'

@@ -1,4 +1,5 @@
 import { systemClock } from '../../../../engine/base/real-timers.ts'
+import { HOUR_MS } from '../../../../engine/base/units.ts'
 import type { AdminClient, ClusterBroker } from '../../../client/admin/index.ts'
 import { format } from '../java-format.ts'
 import { repeated } from '../repeated.ts'
@@ -10,7 +11,6 @@ interface BrokerState extends ClusterBroker {
   readonly runtime: ReadonlyMap<string, string> | undefined
 }
 
-const MS_PER_HOUR = 3_600_000
 const PER_TEN_THOUSAND = 10_000
 
 const BASE_ROW = '%-22s  %-22s  %-4s  %-22s %-16s  %16s  %30s  %-22s  %-11s  %-12s  %-8s  %-10s'
@@ -85,8 +85,7 @@ function baseRow({ address, brokerId, brokerName, clusterName, runtime }: Broker
     return `${text(`${kind}ThreadPoolQueueSize`, missing)},${wait}ms`
   }
   const earliestMs = number('earliestMessageTimeStamp')
-  const hours =
-    text('earliestMessageTimeStamp') === '' ? 0 : (systemClock() - earliestMs) / MS_PER_HOUR
+  const hours = text('earliestMessageTimeStamp') === '' ? 0 : (systemClock() - earliestMs) / HOUR_MS
   const timer = format(
     '%d-%d(%.1fw, %.1f, %.1f)',
     number('timerReadBehind'),

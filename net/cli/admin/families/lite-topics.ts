@@ -1,4 +1,5 @@
 import { systemClock } from '../../../../engine/base/real-timers.ts'
+import { SECOND_MS } from '../../../../engine/base/units.ts'
 import type { AdminClient, BrokerAddress } from '../../../client/admin/index.ts'
 import {
   encodeHeaderFields,
@@ -30,7 +31,6 @@ const PARENT = required('p', 'parentTopic', 'the parent topic', TOPIC)
 const GROUP_OPTION = required('g', 'group', 'the consumer group', GROUP)
 const LAG_COUNT_DEFAULT = 20
 const TOPIC_COUNT_MAX = 1000
-const MS_PER_SECOND = 1000
 
 const BROKER_ROW = '%-30s %-17s %-10s %-14s %-20s %-17s %-15s %-18s %-15s'
 const PARENT_ROW = '%-50s %-8s %-14s %-14s %-100s '
@@ -190,7 +190,7 @@ export const liteTopicCommands = [
       const infos = answers.map(({ info }) => info)
       const times = infos.map(({ earliestUnconsumedTimestamp: time }) => time)
       const earliest = Math.min(systemClock(), ...times.filter((time) => time > 0))
-      const secondsAgo = Math.floor((systemClock() - earliest) / MS_PER_SECOND)
+      const secondsAgo = Math.floor((systemClock() - earliest) / SECOND_MS)
       const lag = infos.reduce((sum, { totalLagCount }) => sum + Math.max(0, totalLagCount), 0)
       return [
         `Lite Group Info: [${group}] [${parent}]`,

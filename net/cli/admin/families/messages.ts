@@ -1,3 +1,4 @@
+import { HOUR_MS } from '../../../../engine/base/units.ts'
 import { isLightName } from '../../../../engine/format/light-names.ts'
 import type { AdminClient, StoredMessage } from '../../../client/admin/index.ts'
 import type { SendResult } from '../../../client/index.ts'
@@ -39,7 +40,6 @@ interface SentAgain {
 
 const KEY_ROW = '%-50s %4s %40s %s'
 const KEY_COUNT_DEFAULT = 64
-const MS_PER_HOUR = 3_600_000
 const TOPIC_OPTION = required('t', 'topic', 'name of the topic', TOPIC)
 const PLACE_OPTION = optional('c', 'cluster', 'topic or cluster whose brokers are asked', TOPIC)
 const CHARSET_OPTION = optional('f', 'bodyFormat', 'print the body in this charset', CHARSET)
@@ -120,7 +120,7 @@ export const messageCommands = [
     text: (messages, { key, keyType = 'K', topic }) => [
       format(KEY_ROW, '#Message ID', '#QID', '#Offset', '#IndexKey'),
       ...messages.map(({ messageId, physicalOffset, queue, queueOffset, storeTimestampMs }) => {
-        const hourMs = storeTimestampMs - (storeTimestampMs % MS_PER_HOUR)
+        const hourMs = storeTimestampMs - (storeTimestampMs % HOUR_MS)
         const indexKey = [hourMs, topic, keyType, key, messageId, physicalOffset].join('@')
         return format(KEY_ROW, messageId, queue.queueId, queueOffset, indexKey)
       }),

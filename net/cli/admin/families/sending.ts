@@ -1,5 +1,6 @@
 /** Subcommands that send messages to find out how brokers answer. */
 import { performance, sleep, systemClock } from '../../../../engine/base/real-timers.ts'
+import { SECOND_MS } from '../../../../engine/base/units.ts'
 import { type AdminClient, ClientError } from '../../../client/admin/index.ts'
 import type { Producer, SendResult } from '../../../client/index.ts'
 import type { ClusterOptions } from '../../cluster-options.ts'
@@ -30,7 +31,6 @@ const RT_HEAD = format(
 const COUNT_DEFAULT = 100
 const SIZE_DEFAULT = 128
 const INTERVAL_DEFAULT_S = 10
-const MS_PER_SECOND = 1000
 const SENT_DEFAULT = 50
 
 export const sendingCommands = [
@@ -46,7 +46,7 @@ export const sendingCommands = [
       interval: optional('i', 'interval', 'seconds between two rounds, default 10', integer(1)),
     },
     ask: (admin, { cluster, interval = INTERVAL_DEFAULT_S, ...load }, { cluster: client }) =>
-      measure(admin, client, { cluster, intervalMs: interval * MS_PER_SECOND, ...load }),
+      measure(admin, client, { cluster, intervalMs: interval * SECOND_MS, ...load }),
     text: ({ isFirst, ...times }, { isLog, room = 'noname' }) => {
       if (isLog !== true) return isFirst ? [RT_HEAD, timesRow(times)] : [timesRow(times)]
       const { brokerName, clusterName, meanMs } = times

@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { pid } from 'node:process'
 import { systemErrorCode } from '../../../../engine/base/errors.ts'
 import { performance, sleep } from '../../../../engine/base/real-timers.ts'
-import { GIB, KIB } from '../../../../engine/base/units.ts'
+import { GIB, KIB, US_PER_MS } from '../../../../engine/base/units.ts'
 import { nodeFileSystem } from '../../../../engine/file/node-file-system.ts'
 import { probeSync } from '../../load/sync-probe.ts'
 import type { Cleanup } from '../cleanup.ts'
@@ -36,7 +36,6 @@ export interface HostLimits {
 const WRITE_PAGE_COUNT = 64
 const TRIP_BYTES = 300
 const SYNC_COUNT_MAX = 500
-const US_PER_MS = 1000
 
 /** @param probeMs longest time of each probe */
 export async function measureHostLimits(

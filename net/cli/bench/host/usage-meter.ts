@@ -1,4 +1,5 @@
 import { performance } from '../../../../engine/base/real-timers.ts'
+import { US_PER_MS } from '../../../../engine/base/units.ts'
 import { ProcessMeter } from '../../load/broker-process.ts'
 import { DiskAccount } from '../../load/disk-account.ts'
 import { OtherLoad } from './other-load.ts'
@@ -35,8 +36,6 @@ export interface UsageSources {
   readonly generatorPids: readonly number[]
   readonly directory: string
 }
-
-const US_PER_MS = 1000
 
 /** Measures the usage since its construction. */
 export class UsageMeter {

@@ -4,7 +4,7 @@
  *   [find the rate] ─▶ warm-up ─▶ [build a backlog ─▶ drain it] ─▶ test, in rounds
  */
 import { sleep } from '../../../../engine/base/real-timers.ts'
-import { GIB } from '../../../../engine/base/units.ts'
+import { GIB, MINUTE_MS } from '../../../../engine/base/units.ts'
 import type { MixShape } from '../../load/mix/message-mix.ts'
 import { formatValue } from '../page/chart.ts'
 import { type Measured, type Round, withoutGaps } from '../recorder.ts'
@@ -21,7 +21,6 @@ import { estimateLogBytes, type Run, type Testbed, withTestbed } from '../scenar
 import { medianOf } from '../statistics.ts'
 import type { Workload } from './workload-file.ts'
 
-const MS_PER_MINUTE = 60_000
 /** More producers or consumers than this share connections. */
 const CONNECTION_COUNT_MAX = 256
 const IN_FLIGHT_COUNT = 2048
@@ -38,8 +37,8 @@ export async function runWorkload(run: Run, workload: Workload): Promise<void> {
   const { options, generatorCount } = run
   const { topics, partitionsPerTopic, subscriptionsPerTopic, messageSize, producerRate } = workload
   const { rounds, seed } = options
-  const testMs = options.duration ?? workload.testDurationMinutes * MS_PER_MINUTE
-  const warmupMs = options.warmup ?? workload.warmupDurationMinutes * MS_PER_MINUTE
+  const testMs = options.duration ?? workload.testDurationMinutes * MINUTE_MS
+  const warmupMs = options.warmup ?? workload.warmupDurationMinutes * MINUTE_MS
   const times = { rounds, warmupMs, durationMs: testMs / rounds }
   const stepMs = options.step ?? Math.max(STEP_MS_MIN, Math.min(STEP_MS_MAX, times.durationMs))
   const { isKeyed, payloads: payload } = workload
