@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net'
 import { MIB } from '../../engine/base/units.ts'
-import { closeLaneSocket, openLaneSocket } from '../../net/cli/load/lane-socket.ts'
+import { closeLoadSocket, openLoadSocket } from '../../net/cli/load/load-socket.ts'
 import { ResponseHeader } from '../../net/cli/load/response-header.ts'
 import { FrameSplitter, type RawFrame } from '../../net/remoting/frame-splitter.ts'
 import { type CountRow, requestsOf } from './count-row.ts'
@@ -49,7 +49,7 @@ export class BurstLoad implements Disposable {
   }
 
   [Symbol.dispose](): void {
-    for (const connection of this.#connections) closeLaneSocket(connection)
+    for (const connection of this.#connections) closeLoadSocket(connection)
   }
 
   /** Builds the requests of each connection. */
@@ -57,7 +57,7 @@ export class BurstLoad implements Disposable {
     while (this.#connections.length < connectionCount) {
       const splitter = new FrameSplitter({ onFrame: (frame) => this.#onAnswer(frame) }, MIB)
       const owner = { onBytes: splitter.feed.bind(splitter), onFailure: this.#fail }
-      this.#connections.push(await openLaneSocket(this.#broker.address, owner))
+      this.#connections.push(await openLoadSocket(this.#broker.address, owner))
     }
     return Array.from({ length: connectionCount }, () => this.#frames.take(request, inFlight))
   }

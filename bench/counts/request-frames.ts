@@ -1,6 +1,6 @@
 import { pullFrames } from '../../net/cli/load/consumer-frames.ts'
 import type { OffsetFrames } from '../../net/cli/load/frame-template.ts'
-import { LaneOutput } from '../../net/cli/load/lane-output.ts'
+import { LoadOutput } from '../../net/cli/load/load-output.ts'
 import { realisticMix } from '../../net/cli/load/mix/message-mix.ts'
 import { topicsOf } from '../../net/cli/load/mix/mix-options.ts'
 import { OPAQUE_FIRST } from '../../net/cli/load/opaque-slots.ts'
@@ -56,7 +56,7 @@ export class RequestFrames {
 
   /** The next `count` requests, to be written at once. The mix chooses the queues of sends. */
   take(request: CountedRequest, count: number): Buffer {
-    const output = new LaneOutput()
+    const output = new LoadOutput()
     for (const end = this.#count + count; this.#count < end; this.#count += 1) {
       const opaque = OPAQUE_FIRST + (this.#count % OPAQUE_FIRST)
       const queueId = this.#count % QUEUE_COUNT
@@ -73,7 +73,7 @@ export class RequestFrames {
 }
 
 /** Commits a consumer offset. */
-function writeAck(output: LaneOutput, opaque: number, queueId: number): void {
+function writeAck(output: LoadOutput, opaque: number, queueId: number): void {
   const header = { consumerGroup: GROUP, topic: TOPIC, queueId, commitOffset: PULLED_FIRST }
   const extFields = encodeHeaderFields(UpdateConsumerOffsetRequestHeader, header)
   const request = createRequest(RequestCode.UPDATE_CONSUMER_OFFSET, { extFields })

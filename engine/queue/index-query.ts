@@ -108,6 +108,7 @@ function queryKey(keyHash: number, { read, header, query }: QueriedFile, found: 
   }
 }
 
+/** Entries store whole seconds since the file's first message. */
 function isInRange(timestampMs: number, query: IndexQuery): boolean {
   return timestampMs + SECOND_MS > query.beginTimestampMs && timestampMs <= query.endTimestampMs
 }

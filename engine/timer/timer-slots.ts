@@ -229,7 +229,7 @@ export class TimerSlots {
   }
 
   /**
-   * Reads the next message, with 0, or one that follows soon.
+   * Reads heap entry `index`. Entry 0 is due first.
    * @returns false when there is none
    */
   get(index: number, message: DueMessage): boolean {

@@ -5,7 +5,7 @@ import { ConsoleServer } from '../console/console-server.ts'
 import { NO_CREDENTIALS } from '../protocol/request-signature.ts'
 import { formatAddress } from '../remoting/address.ts'
 import { clusterOptions } from './cluster-options.ts'
-import { CONSOLE_PORT, PORT_TRY_COUNT } from './console-door.ts'
+import { CONSOLE_PORT, PORT_TRY_COUNT } from './lazy-console-server.ts'
 import { runServer } from './server-process.ts'
 
 /** Options of `agena console`. */

@@ -6,11 +6,11 @@ import { systemErrorCode } from '../../engine/base/errors.ts'
 import { IS_WINDOWS } from '../../engine/base/windows-files.ts'
 import type { FileSystem } from '../../engine/file/file-system.ts'
 import type { UnsyncedFiles } from '../../engine/file/sync-files.ts'
-import { Turns } from '../threads/turns.ts'
+import { Semaphore } from '../threads/semaphore.ts'
 import { isFailedSync } from './outlast-faults.ts'
 
 /** Each sync holds a descriptor, so all stores of a thread share the limit. */
-const turns = new Turns(8)
+const semaphore = new Semaphore(8)
 
 /** As {@link FileSystem.sync}. */
 export function syncInPool(fd: number): Promise<void> {
@@ -27,8 +27,8 @@ export async function syncFilesInPool(files: FileSystem, unsynced: UnsyncedFiles
     else if (files.exists(folder)) files.syncDirectory(folder)
   }
   const results = await Promise.allSettled([
-    ...unsynced.paths.map((path) => turns.run(() => syncUnlessGone(path, 'file'))),
-    ...[...unsynced.folders].map((folder) => turns.run(() => syncFolder(folder))),
+    ...unsynced.paths.map((path) => semaphore.run(() => syncUnlessGone(path, 'file'))),
+    ...[...unsynced.folders].map((folder) => semaphore.run(() => syncFolder(folder))),
   ])
   const errors = results.flatMap((result) => (result.status === 'rejected' ? [result.reason] : []))
   if (errors.length > 0) throw errors.find(isFailedSync) ?? errors[0]

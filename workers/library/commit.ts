@@ -78,7 +78,8 @@ export function commit(
     if (entries.length > 0)
       results = putAll(parts, last === undefined ? entries : [...entries, last])
     // A full store still takes positions, or its consumers could never drain it.
-    else if (last !== undefined && !appender.putAnyway(last.source, last.tail)) return undefined
+    else if (last !== undefined && !appender.appendDespiteLimits(last.source, last.tail))
+      return undefined
     if (results !== undefined && last !== undefined) positions.noteAppended(last)
     return results?.slice(0, entries.length)
   })

@@ -197,7 +197,7 @@ export class LogAppender {
   }
 
   /** Like {@link put}, but also beyond the size limit, and while the disk is short of space. */
-  putAnyway(source: RecordSource, tail: QueueTail): boolean {
+  appendDespiteLimits(source: RecordSource, tail: QueueTail): boolean {
     return this.#join(this.#log.appendDespiteShortage(source, tail))
   }
 

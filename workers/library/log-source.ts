@@ -1,6 +1,6 @@
 import type { Clock } from '../../engine/base/real-timers.ts'
 import type { ClockSteps } from '../../engine/queue/clock-steps.ts'
-import type { PatientReads } from '../read/patient-reads.ts'
+import type { ReadRetryPolicy } from '../read/read-retry-policy.ts'
 import type { QueueName, StreamName } from './arguments.ts'
 import type { LazyRecord } from './log-record.ts'
 import type { SegmentFiles } from './segment-files.ts'
@@ -65,7 +65,7 @@ export interface StreamsAtHand {
 export interface LogSource {
   readonly segments: SegmentFiles
   /** Repeats reads that fail. */
-  readonly patience: Pick<PatientReads, 'repeat'>
+  readonly retryPolicy: Pick<ReadRetryPolicy, 'repeat'>
   readonly isOpen: boolean
   /** The source of store times. */
   readonly clock: Clock

@@ -81,7 +81,7 @@ export class LogStore extends BackgroundLifecycle {
     try {
       keepWaitingMessages(store, logger ?? silentLogger)
       const saved = await loadPositions(opened.#source, store.layout, false)
-      const put = opened.#appender.putAnyway.bind(opened.#appender)
+      const put = opened.#appender.appendDespiteLimits.bind(opened.#appender)
       opened.#positions = new Positions(store, put, saved, logger ?? silentLogger)
     } catch (error) {
       await opened.close()

@@ -28,7 +28,7 @@ import { loadLibrarySettings } from '../../engine/store/library-settings.ts'
 import { QueueEnds, type QueueEndsPlace } from '../../engine/store/queue-ends.ts'
 import { findIncompleteQueues } from '../../engine/store/queue-inventory.ts'
 import { loadCheckpoint, safeTimestampMs } from '../../engine/store/store-checkpoint.ts'
-import { PatientReads } from '../read/patient-reads.ts'
+import { ReadRetryPolicy } from '../read/read-retry-policy.ts'
 import type { QueueName } from './arguments.ts'
 import { FollowedHistory } from './followed-history.ts'
 import { Followers } from './followers.ts'
@@ -59,7 +59,7 @@ export interface RecoveredLog {
 
 export class ReaderSource implements LogSource {
   readonly segments: SegmentFiles
-  readonly patience = new PatientReads(silentLogger)
+  readonly retryPolicy = new ReadRetryPolicy(silentLogger)
   readonly clock = systemClock
   isOpen = true
   readonly #files: FileSystem
@@ -192,7 +192,7 @@ export class ReaderSource implements LogSource {
   close(): void {
     this.isOpen = false
     this.#watcher?.close()
-    this.patience.close()
+    this.retryPolicy.close()
     for (const streams of this.#streams.values()) streams.close()
     for (const followers of this.#followers.values()) followers.wakeAll()
   }

@@ -249,7 +249,7 @@ class Cursor {
 
   /** @returns undefined when retention has deleted files meanwhile, and the range has changed */
   #read<T extends Page | number>(read: (range: LogRange) => Promise<T>): Promise<T | undefined> {
-    return this.#source.patience.repeat(async () => {
+    return this.#source.retryPolicy.repeat(async () => {
       if (!this.#source.isOpen) throw closedError()
       try {
         return await read(this.#range)

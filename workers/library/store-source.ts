@@ -32,7 +32,7 @@ import { WakeUps } from './wake-ups.ts'
 
 export class StoreSource implements LogSource {
   readonly segments: SegmentFiles
-  readonly patience: LogSource['patience']
+  readonly retryPolicy: LogSource['retryPolicy']
   readonly clock: Clock
   isOpen = true
   readonly #store: ThreadedStore
@@ -53,7 +53,7 @@ export class StoreSource implements LogSource {
         spans[0]!.offset < store.log.segments.startOffset ? copy(store, spans, target) : undefined,
       isLost: (offset) => store.reads.history?.isLost(offset) === true,
     })
-    this.patience = store.reads.patience
+    this.retryPolicy = store.reads.retryPolicy
     this.clock = store.log.clock
     this.#store = store
     this.#appender = appender
@@ -161,7 +161,7 @@ export class StoreSource implements LogSource {
       return offset >= minOffset && offset < maxOffset
     }
     await this.#paused.whenReadable(this.#store.tail(queue.topic, queue.queueId).lastRecordEnd)
-    return this.patience.repeat(async () => {
+    return this.retryPolicy.repeat(async () => {
       if (!exists()) return undefined
       try {
         return (await this.readQueue({ ...queue, from: offset, to: offset + 1, reverse: false }))[0]

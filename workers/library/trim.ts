@@ -208,7 +208,7 @@ function release(
   const { startOffset } = store.reads
   const spent = releasesOf(positions).filter(([, offset]) => offset <= startOffset)
   const entry = positions.entryOf([...spent.map(([old]) => [old, null] as const), [name, released]])
-  if (!appender.putAnyway(entry.source, entry.tail)) return undefined
+  if (!appender.appendDespiteLimits(entry.source, entry.tail)) return undefined
   positions.noteAppended(entry)
   return true
 }

@@ -10,7 +10,7 @@ import { BlockCache } from '../../engine/read/block-cache.ts'
 import { Block, BlockBudget } from '../../engine/read/block-memory.ts'
 import type { LogRange, LogSpan } from '../../engine/read/log-span.ts'
 import { VerifiedRecords } from '../../engine/read/verified-records.ts'
-import { Turns } from '../threads/turns.ts'
+import { Semaphore } from '../threads/semaphore.ts'
 import { EXTENT_BYTES_MAX, GAP_BYTES_MAX } from './load-plan.ts'
 import { POOL_READS_MAX } from './load-pool.ts'
 import type { SegmentSource } from './segment-source.ts'
@@ -101,9 +101,9 @@ export class CachedSource implements SegmentSource {
       blocks.add(block)
     }
     // A load queues only a few blocks at a time, so concurrent loads take turns.
-    const turns = new Turns(POOL_READS_MAX)
+    const semaphore = new Semaphore(POOL_READS_MAX)
     const loads = this.#blocksAround(ranges).map((range) =>
-      turns.run(async () => {
+      semaphore.run(async () => {
         const { physicalOffset, lengthBytes } = range
         if (generation !== this.#generation) return
         const known = this.#cache.blockWith(physicalOffset, physicalOffset + lengthBytes)

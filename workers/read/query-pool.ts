@@ -13,8 +13,8 @@ import type { StoreConfig } from '../../engine/store/store-options.ts'
 import { TaskThread } from '../threads/task-thread.ts'
 import { threadScript } from '../threads/thread-script.ts'
 import { lookUpInMemory, lookUpWithLoads } from './memory-look-up.ts'
-import { isPassing, type PatientReads } from './patient-reads.ts'
 import { lookUp, type QueryAnswer, type QueryTask } from './query-task.ts'
+import { isTransient, type ReadRetryPolicy } from './read-retry-policy.ts'
 
 const IDLE_MS = 10_000
 
@@ -34,9 +34,9 @@ export interface QueryPoolParts {
 }
 
 /** The constructor's type is public, and does not show this. */
-export interface PatientPoolParts extends QueryPoolParts {
+export interface RetryingPoolParts extends QueryPoolParts {
   /** Repeats look-ups that fail. @default none is repeated */
-  readonly patience?: PatientReads
+  readonly retryPolicy?: ReadRetryPolicy
 }
 
 /**
@@ -45,7 +45,7 @@ export interface PatientPoolParts extends QueryPoolParts {
  * when a file cannot be read, and with `STORE_CLOSED` after {@link QueryPool.close}.
  */
 export class QueryPool {
-  readonly #parts: PatientPoolParts
+  readonly #parts: RetryingPoolParts
   readonly #running = new Set<Promise<QueryAnswer>>()
   readonly #thread = new TaskThread<QueryTask, QueryAnswer>(
     threadScript('read/query-task'),
@@ -106,8 +106,8 @@ export class QueryPool {
 
   async #run(task: QueryTask): Promise<QueryAnswer> {
     if (this.#isClosed) throw new StoreError('STORE_CLOSED', 'the store is closed')
-    const { patience, failures } = this.#parts
-    const running = patience?.repeat(() => this.#find(task)) ?? this.#find(task)
+    const { retryPolicy, failures } = this.#parts
+    const running = retryPolicy?.repeat(() => this.#find(task)) ?? this.#find(task)
     this.#running.add(running)
     try {
       return await running
@@ -115,7 +115,7 @@ export class QueryPool {
       if (systemErrorCode(error) === 'STORE_CLOSED') throw error
       const message = `a look-up by ${task.kind} failed`
       const failure = new StoreError('STORE_IO_FAILED', message, { cause: error })
-      if (patience === undefined || !isPassing(error)) failures?.report(failure)
+      if (retryPolicy === undefined || !isTransient(error)) failures?.report(failure)
       throw failure
     } finally {
       this.#running.delete(running)

@@ -41,9 +41,9 @@ export function storeTimeAt(
   queueOffset: number,
 ): NowOrLater<number> {
   const reader = store.reads
-  const { history, patience } = reader
+  const { history, retryPolicy } = reader
   if (history !== undefined && reader.isInHistory(queue, queueOffset)) {
-    return patience.repeat(() => history.storeTimeOf(queue, queueOffset))
+    return retryPolicy.repeat(() => history.storeTimeOf(queue, queueOffset))
   }
   const { layout, log } = store
   const { segmentBytes } = log.segments
@@ -64,7 +64,7 @@ async function search(
 ): Promise<number> {
   const { topic, queueId } = queue
   const reader = store.reads
-  const { history, patience } = reader
+  const { history, retryPolicy } = reader
   const inFiles = (minOffset: number): Promise<number> => {
     const builtCount = queue.builtCount()
     const local: BuiltTimeQuery = { ...query, topic, queueId, minOffset, builtCount }
@@ -73,7 +73,7 @@ async function search(
   if (history === undefined) return inFiles(query.minOffset)
   const endOffset = Math.min(query.endOffset, reader.localQueueOffset(queue))
   const inHistory = (edge: 'start' | 'end', timestampMs: number): Promise<number> =>
-    patience.repeat(async () => {
+    retryPolicy.repeat(async () => {
       const minOffset = Math.max(query.minOffset, history.minOffsetOf(queue))
       if (minOffset >= endOffset) return edge === 'start' ? endOffset : -1
       return history.search(queue, { minOffset, endOffset, edge, timestampMs })

@@ -9,7 +9,7 @@ import { StoreError } from '../../engine/base/errors.ts'
 import { MIB } from '../../engine/base/units.ts'
 import { createRecordView, RecordVerdict, readRecord } from '../../engine/format/record-decoder.ts'
 import { copyOf, Missing } from '../../engine/read/log-span.ts'
-import { isPassing } from './patient-reads.ts'
+import { isTransient } from './read-retry-policy.ts'
 import type { StoreReader } from './store-reader.ts'
 import type { ReadStep } from './waiting-reads.ts'
 
@@ -45,7 +45,7 @@ export interface CursorOwner {
 
 /** Whether the files or the system caused an error, and not a mistake of the program. */
 export function isFailedRead(error: unknown): boolean {
-  return error instanceof StoreError || isPassing(error)
+  return error instanceof StoreError || isTransient(error)
 }
 
 export class RecordCursor {
@@ -161,7 +161,7 @@ export class RecordCursor {
       await read
     } catch (error) {
       // The reader has reported those that it repeats.
-      if (!isPassing(error)) this.#reader.patience.report(error)
+      if (!isTransient(error)) this.#reader.retryPolicy.report(error)
       delayMs = READ_RETRY_MS
     }
     this.#isWaiting = false

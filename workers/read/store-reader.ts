@@ -37,7 +37,7 @@ import { Leases } from './leases.ts'
 import { byFile } from './load-plan.ts'
 import type { LoadFiles } from './loader.ts'
 import { lookUpInMemory, lookUpWithLoads } from './memory-look-up.ts'
-import { isPassing, PatientReads } from './patient-reads.ts'
+import { isTransient, ReadRetryPolicy } from './read-retry-policy.ts'
 import { SegmentLoader } from './segment-loader.ts'
 import {
   loadRecords,
@@ -98,12 +98,12 @@ export interface LightSource {
 }
 
 /**
- * Reads that wait throw a {@link StoreError} as {@link PatientReads} describes. A read that has to
+ * Reads that wait throw a {@link StoreError} as {@link ReadRetryPolicy} describes. A read that has to
  * be repeated never throws at once, but returns a promise.
  */
 export class StoreReader {
   readonly leases = new Leases()
-  readonly patience: PatientReads
+  readonly retryPolicy: ReadRetryPolicy
   /** Records that the broker's own deliveries have skipped, since the store was opened. */
   corruptCount = 0
   /** Applies to queues. Reads by physical offset return every record, as replicas need them. */
@@ -129,8 +129,8 @@ export class StoreReader {
         void this.#track(work)
         onLingering?.(work)
       })
-    this.patience = new PatientReads(logger)
-    this.#waiting = new WaitingReads((missing) => this.#load(missing), this.patience)
+    this.retryPolicy = new ReadRetryPolicy(logger)
+    this.#waiting = new WaitingReads((missing) => this.#load(missing), this.retryPolicy)
     this.#source = localSource(store, this.#loadFiles)
     this.#resident = this.#createResident()
   }
@@ -251,7 +251,7 @@ export class StoreReader {
 
   /** Attempts to read that have failed, since the store was opened. */
   get failedCount(): number {
-    return this.patience.failedCount
+    return this.retryPolicy.failedCount
   }
 
   /**
@@ -285,7 +285,7 @@ export class StoreReader {
       return missing.isEmpty && !this.#isOutdated(topic, queueId, reused) ? reused : undefined
     } catch (error) {
       // A read that waits meets it again, and reports it.
-      if (isPassing(error)) return undefined
+      if (isTransient(error)) return undefined
       throw error
     }
   }
@@ -323,7 +323,7 @@ export class StoreReader {
       return this.spanIn(this.#missing, physicalOffset, lengthBytes)
     } catch (error) {
       // A read that waits meets it again, and reports it.
-      if (isPassing(error)) return undefined
+      if (isTransient(error)) return undefined
       throw error
     }
   }
@@ -344,7 +344,7 @@ export class StoreReader {
       const result = step(missing)
       if (missing.isEmpty) return result
     } catch (error) {
-      if (!isPassing(error)) throw error
+      if (!isTransient(error)) throw error
     }
     return this.#later(step)
   }
@@ -388,7 +388,7 @@ export class StoreReader {
 
   /** Ends the reads that wait. */
   close(): void {
-    this.patience.close()
+    this.retryPolicy.close()
     this.forget()
   }
 
@@ -416,7 +416,7 @@ export class StoreReader {
     const end = lookUpInMemory(files, search)
     if (end.kind === 'found') return end.found
     const attempt = () => {
-      this.patience.assertOpen()
+      this.retryPolicy.assertOpen()
       return lookUpInMemory(files, search)
     }
     const loading = lookUpWithLoads(attempt, (ranges) => this.loadFiles(ranges))
@@ -462,7 +462,7 @@ export class StoreReader {
       }
       return result
     } catch (error) {
-      throw isPassing(error) ? error : store.failures.report(error)
+      throw isTransient(error) ? error : store.failures.report(error)
     }
   }
 

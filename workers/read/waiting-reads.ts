@@ -3,7 +3,7 @@
 import { StoreError } from '../../engine/base/errors.ts'
 import { performance } from '../../engine/base/real-timers.ts'
 import type { Missing } from '../../engine/read/log-span.ts'
-import type { PatientReads } from './patient-reads.ts'
+import type { ReadRetryPolicy } from './read-retry-policy.ts'
 
 /** A read needs a load for its units and one or more for its records. So many are a failure. */
 const LOADS_MAX = 16
@@ -14,17 +14,17 @@ export type ReadStep<Result> = (missing: Missing) => Result
 
 export class WaitingReads {
   readonly #load: (missing: Missing) => Promise<void>
-  readonly #patience: PatientReads
+  readonly #retryPolicy: ReadRetryPolicy
   #count = 0
 
-  constructor(load: (missing: Missing) => Promise<void>, patience: PatientReads) {
+  constructor(load: (missing: Missing) => Promise<void>, retryPolicy: ReadRetryPolicy) {
     this.#load = load
-    this.#patience = patience
+    this.#retryPolicy = retryPolicy
   }
 
   /**
    * @param missing what the first attempt lacked; empty if that has failed
-   * @throws {StoreError} `STORE_NOT_READY` when too many reads wait, or as {@link PatientReads}
+   * @throws {StoreError} `STORE_NOT_READY` when too many reads wait, or as {@link ReadRetryPolicy}
    */
   async complete<Result>(step: ReadStep<Result>, missing: Missing): Promise<Result> {
     if (this.#count >= WAITING_COUNT_MAX) {
@@ -34,17 +34,17 @@ export class WaitingReads {
     this.#count += 1
     const beganMs = performance.now()
     try {
-      return await this.#patience.repeat(() => this.#attempt(step, missing))
+      return await this.#retryPolicy.repeat(() => this.#attempt(step, missing))
     } finally {
       this.#count -= 1
-      this.#patience.waitTimes.record(performance.now() - beganMs)
+      this.#retryPolicy.waitTimes.record(performance.now() - beganMs)
     }
   }
 
   async #attempt<Result>(step: ReadStep<Result>, missing: Missing): Promise<Result> {
     for (let loadCount = 0; loadCount < LOADS_MAX; loadCount += 1) {
       const [load] = await Promise.allSettled(missing.isEmpty ? [] : [this.#load(missing)])
-      this.#patience.assertOpen()
+      this.#retryPolicy.assertOpen()
       missing.clear()
       // Also after a failed load: its file may have expired, and then nothing is missing.
       const result = step(missing)

@@ -1,4 +1,4 @@
-/** Entry of the thread that recovers a store after a kill, see `recover-aside.ts`. */
+/** Entry of the thread that recovers a store after a kill, see `recover-in-thread.ts`. */
 import { parentPort, workerData } from 'node:worker_threads'
 import { describeError, StoreError } from '../../engine/base/errors.ts'
 import type { Logger } from '../../engine/base/logger.ts'
@@ -7,7 +7,7 @@ import { nodeFileSystem } from '../../engine/file/node-file-system.ts'
 import { storeErrorOf } from '../../engine/file/system-failure.ts'
 import { repairClosedStore } from '../../engine/store/store-recovery.ts'
 import { TopicNames } from '../../engine/store/topic-names.ts'
-import type { RecoveryReport, RecoverySetup } from './recover-aside.ts'
+import type { RecoveryReport, RecoverySetup } from './recover-in-thread.ts'
 
 const { layout, config, plan, known }: RecoverySetup = workerData
 const report = (message: RecoveryReport): void => parentPort?.postMessage(message)

@@ -52,9 +52,9 @@ export interface PositionsEntry {
  * @returns false when it has to wait
  * @throws {StoreError} why it is rejected
  */
-export type PutAnyway = (source: RecordSource, tail: QueueTail) => boolean
+export type AppendDespiteLimits = (source: RecordSource, tail: QueueTail) => boolean
 
-/** Records with changes between two whole ones, besides one for each name. */
+/** Delta records between two snapshots, plus one per position. */
 const CHANGES_MAX = 256
 /** The largest size of a record with all positions. It may take a quarter of a segment. */
 const WHOLE_BYTES_MAX = 1024 * KIB
@@ -91,7 +91,7 @@ export async function foldPositions(
 /** The positions of an open store. */
 export class Positions implements StoreListener, Holder {
   readonly #store: ThreadedStore
-  readonly #put: PutAnyway
+  readonly #put: AppendDespiteLimits
   readonly #logger: Logger
   readonly #saved: SavedPositions
   /** Appended, but not written yet. */
@@ -101,7 +101,12 @@ export class Positions implements StoreListener, Holder {
   #wholeBytes = 0
   #hasWarned = false
 
-  constructor(store: ThreadedStore, put: PutAnyway, saved: SavedPositions, logger: Logger) {
+  constructor(
+    store: ThreadedStore,
+    put: AppendDespiteLimits,
+    saved: SavedPositions,
+    logger: Logger,
+  ) {
     this.#store = store
     this.#put = put
     this.#saved = saved

@@ -8,7 +8,12 @@ import { messagesIn, type StoredMessage } from '../../engine/format/stored-messa
 import { AppendOutcome } from '../../engine/log/append-outcome.ts'
 import { POSITIONS_FILE } from '../../engine/store/saved-positions.ts'
 import type { ThreadedStore } from '../store/threaded-store.ts'
-import { foldPositions, POSITIONS_TOPIC, Positions, type PutAnyway } from './kept-positions.ts'
+import {
+  type AppendDespiteLimits,
+  foldPositions,
+  POSITIONS_TOPIC,
+  Positions,
+} from './kept-positions.ts'
 
 /**
  * From now on, retention carries the positions over before it deletes their segment. They are read
@@ -115,7 +120,7 @@ async function* newestFirst(store: ThreadedStore): AsyncGenerator<StoredMessage[
   }
 }
 
-function putInto({ log }: ThreadedStore): PutAnyway {
+function putInto({ log }: ThreadedStore): AppendDespiteLimits {
   return (source, tail) => {
     const outcome = log.appendDespiteShortage(source, tail)
     if (outcome === AppendOutcome.APPENDED) return true

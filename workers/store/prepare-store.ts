@@ -27,7 +27,7 @@ import {
 } from '../../engine/store/store-options.ts'
 import { assertTierFits } from '../../engine/store/tier-mark.ts'
 import type { SavedTable } from '../../engine/stream/table-file.ts'
-import { recoverAside } from '../recovery/recover-aside.ts'
+import { recoverInThread } from '../recovery/recover-in-thread.ts'
 import { scanAhead } from '../recovery/scan-log.ts'
 import { loadTableEarly } from '../streams/store-streams.ts'
 import type { ThreadedStoreOptions } from '../threads/threaded-store-options.ts'
@@ -93,7 +93,7 @@ export async function prepareStore(
   const table = input.wasAborted ? loadTableEarly(prepared.layout.work) : undefined
   const scannedRuns = await scanAhead(input, scan, { logger, onProgress: onScanProgress })
   const threads = size === 'small' ? 'shared' : 'own'
-  const recovered = await recoverAside(place, prepared, scannedRuns)
+  const recovered = await recoverInThread(place, prepared, scannedRuns)
   return {
     ...place,
     prepared: recovered,

@@ -179,8 +179,8 @@ export class ThreadedStore extends Lifecycle {
     if (start.isBuildingLimited) this.building.limit(0)
     const warm = this.warm.bind(this)
     this.reads = new StoreReader(this.#store, this.#load.bind(this), logger)
-    const { patience } = this.reads
-    const queryParts = { files, layout, config, segmentBytes, warm, failures, patience }
+    const { retryPolicy } = this.reads
+    const queryParts = { files, layout, config, segmentBytes, warm, failures, retryPolicy }
     this.#queries = new QueryPool(queryParts)
     this.#scrub = startScrub(this, { files, layout, logger })
     const begin = { endOffset, redoFromOffset, cutOffset, restartOffsets, wasAborted }

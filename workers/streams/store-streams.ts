@@ -21,7 +21,7 @@ import type { Steps } from '../../engine/stream/stream-steps.ts'
 import { loadTable, type SavedTable } from '../../engine/stream/table-file.ts'
 import { CorruptStreamFile } from '../../engine/stream/unit-files.ts'
 import { unlessExpired } from '../read/memory-look-up.ts'
-import { isPassing } from '../read/patient-reads.ts'
+import { isTransient } from '../read/read-retry-policy.ts'
 import { type NowOrLater, type StoreReader } from '../read/store-reader.ts'
 import type { ToReput } from '../threads/messages.ts'
 import type { StoreListener } from '../threads/store-listener.ts'
@@ -137,7 +137,7 @@ export class StoreStreams extends LiveStreams {
       return this.#advance(read) ?? later(read)
     } catch (error) {
       // A read that waits meets it again, and reports it.
-      if (error instanceof CorruptStreamFile || isPassing(error)) return later()
+      if (error instanceof CorruptStreamFile || isTransient(error)) return later()
       throw error
     }
   }
@@ -147,7 +147,7 @@ export class StoreStreams extends LiveStreams {
     try {
       return this.isReady ? this.#advance(this.#beginRead(id, from, to, reverse)) : undefined
     } catch (error) {
-      if (error instanceof CorruptStreamFile || isPassing(error)) return undefined
+      if (error instanceof CorruptStreamFile || isTransient(error)) return undefined
       throw error
     }
   }
@@ -236,7 +236,7 @@ export class StoreStreams extends LiveStreams {
     let read = begun
     let version = this.#version
     let isRebuilt = false
-    return this.#store.reads.patience.repeat(async () => {
+    return this.#store.reads.retryPolicy.repeat(async () => {
       for (;;) {
         if (read !== undefined && read.cold.length > 0 && version === this.#version) {
           await this.#store.reads.loadFiles(read.cold).catch(unlessExpired)

@@ -80,7 +80,7 @@ export class Lease {
  * Resolves when a writer has stopped or died.
  * @throws {StoreError} `STORE_TIER_FENCED` when it is running
  */
-export async function outwaitLease(
+export async function waitForLeaseExpiry(
   objects: ObjectStore,
   { term, place }: TierWriter,
   tier: string,

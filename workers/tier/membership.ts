@@ -31,7 +31,7 @@ import {
 import type { LocalLog } from '../../engine/tier/segment-units.ts'
 import { endingAt, startingAt } from './history-changes.ts'
 import { HistoryIndex } from './history-index.ts'
-import { Lease, outwaitLease } from './lease.ts'
+import { Lease, waitForLeaseExpiry } from './lease.ts'
 import type { ObjectStore } from './object-store.ts'
 import { SharedManifest } from './shared-manifest.ts'
 import type { TierSetup, TierView } from './tier-setup.ts'
@@ -254,7 +254,7 @@ export class Membership {
     if (decision === 'fenced' && !config.tierTakeOver) throw this.#fenced(manifest)
     if (decision === 'behind' && !config.tierTakeOver) throw this.#behind(manifest, commonEnd)
     this.isContested = decision !== 'claim'
-    if (this.isContested) await outwaitLease(this.#objects, writer, config.tier)
+    if (this.isContested) await waitForLeaseExpiry(this.#objects, writer, config.tier)
     this.isContested = false
     let kept = history
     if (commonEnd < endOf(manifest)) {

@@ -10,7 +10,7 @@ import { parseStoreOptions, STORE_DEFAULTS } from '../../engine/store/store-opti
 import { restoringPath } from '../../engine/store/tier-mark.ts'
 import type { Manifest } from '../../engine/tier/manifest.ts'
 import type { ThreadedStoreOptions } from '../threads/threaded-store-options.ts'
-import { outwaitLease } from './lease.ts'
+import { waitForLeaseExpiry } from './lease.ts'
 import type { ObjectStore } from './object-store.ts'
 import { openObjects } from './objects/open-objects.ts'
 import { isRestorable, type Restore, restoreLatest } from './restore.ts'
@@ -67,7 +67,7 @@ export async function restoreAtStart(
   }
 }
 
-/** The manifest, once its writer has stopped or died. @throws as {@link outwaitLease} */
+/** The manifest, once its writer has stopped or died. @throws as {@link waitForLeaseExpiry} */
 async function abandoned(
   objects: ObjectStore,
   tier: string,
@@ -78,7 +78,7 @@ async function abandoned(
     const manifest = await shared.load()
     if (manifest === undefined || manifest.writer.term === endedTerm) return manifest
     logger.info(`checking whether ${manifest.writer.place} still uses ${tier}`)
-    await outwaitLease(objects, manifest.writer, tier)
+    await waitForLeaseExpiry(objects, manifest.writer, tier)
     endedTerm = manifest.writer.term
   }
 }

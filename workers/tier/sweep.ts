@@ -1,6 +1,6 @@
 /**
- * Deletes what no state of the grace period needs. The _horizon_ is the manifest that was the
- * newest when that period began:
+ * Deletes objects that no retained manifest references. The _horizon_ is the manifest that was the
+ * newest when the grace period began:
  *
  *   manifests   39   40   41   42   43   44
  *               └ deleted ┘    ▲ horizon  └─ newest

@@ -10,7 +10,7 @@
 import { setImmediate } from '../../engine/base/real-timers.ts'
 import { alignDown, KIB, MIB } from '../../engine/base/units.ts'
 import type { LogMemory, LogRange, LogSpan } from '../../engine/read/log-span.ts'
-import { Turns } from '../threads/turns.ts'
+import { Semaphore } from '../threads/semaphore.ts'
 import { Recent } from './recent.ts'
 
 export const BLOCK_BYTES = 256 * KIB
@@ -73,7 +73,7 @@ export class TierBlocks {
   readonly #released = new Set<Block>()
   /** Shared memory is collected late, so all of it is used again. */
   readonly #spares: ArrayBufferLike[] = []
-  readonly #turns = new Turns(LOADS_MAX)
+  readonly #semaphore = new Semaphore(LOADS_MAX)
   #aheadBytes = 0
 
   constructor(parts: TierBlocksParts) {
@@ -101,7 +101,7 @@ export class TierBlocks {
 
   /** The blocks stay until the reader has seen them, even if they exceed the cache. */
   load(ranges: readonly LogRange[]): Promise<void> {
-    return this.#turns.run(async () => {
+    return this.#semaphore.run(async () => {
       const starts = [...new Set(ranges.flatMap((range) => this.#startsOf(range)))]
       void this.#fetch(starts.filter((start) => !this.#blocks.has(start)))
       const blocks = starts.map((start) => this.#blocks.get(start)!)

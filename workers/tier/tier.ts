@@ -23,7 +23,7 @@ import type { QueueKey } from '../../engine/queue/built-counts.ts'
 import { manifestCopyPath } from '../../engine/store/tier-mark.ts'
 import type { LocalRange } from '../../engine/tier/log-marks.ts'
 import { emptyHistory, sealedEndOf, startOffsetOf, timesOf } from '../../engine/tier/manifest.ts'
-import { isPassing } from '../read/patient-reads.ts'
+import { isTransient } from '../read/read-retry-policy.ts'
 import type { Holder, SegmentRange } from '../retention/holds.ts'
 import type { StoreListeners } from '../threads/store-listener.ts'
 import { Downloads } from './downloads.ts'
@@ -226,8 +226,8 @@ export class Tier implements Holder, StoreTier {
     }
     const { problem } = this
     if (this.#isOwner && problem !== undefined) {
-      if (!isPassing(problem)) throw problem
-      if (isNew) await this.#rounds.insist(endMs, isPassing)
+      if (!isTransient(problem)) throw problem
+      if (isNew) await this.#rounds.insist(endMs, isTransient)
     }
     if (tierReadOnly) this.#logger.warn('the tier is read-only: nothing is uploaded')
     // The first round finds the lost objects, whose segments must stay on the disk.

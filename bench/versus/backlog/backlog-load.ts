@@ -11,7 +11,7 @@ import { BrokerControl } from '../../../net/cli/load/broker-control.ts'
 import { BrokerProcess } from '../../../net/cli/load/broker-process.ts'
 import { pullFrames } from '../../../net/cli/load/consumer-frames.ts'
 import { diskReadsOf } from '../../../net/cli/load/disk-account.ts'
-import { Lane } from '../../../net/cli/load/lane.ts'
+import { LoadConnection } from '../../../net/cli/load/load-connection.ts'
 import { ResponseCode } from '../../../net/protocol/response-code.ts'
 import { RemotingClient } from '../../../net/remoting/remoting-client.ts'
 import { createGroup, receiveCalls } from '../grpc/grpc-calls.ts'
@@ -219,7 +219,7 @@ async function pullAll(side: Side, layout: BacklogLayout, pulls: Pulls): Promise
   const failed = deferred<never>()
   const length = Math.min(readerCount, CONNECTIONS_MAX)
   const plans = Array.from({ length }, () => [side.broker, readerCount] as const)
-  const lanes = await Lane.open<Deferred<number>>(plans, {
+  const connections = await LoadConnection.open<Deferred<number>>(plans, {
     readsBodies: false,
     onResponse(next, { header }, frame) {
       if (header.code === ResponseCode.SUCCESS) next.resolve(header.nextBeginOffset(frame))
@@ -231,7 +231,7 @@ async function pullAll(side: Side, layout: BacklogLayout, pulls: Pulls): Promise
   let requestedCount = 0
   const read = async (_: unknown, index: number): Promise<number> => {
     const { topic, queueId } = queues[index % queues.length]!
-    const [lane, group] = [lanes[index % length]!, Math.floor(index / queues.length)]
+    const [connection, group] = [connections[index % length]!, Math.floor(index / queues.length)]
     const reading = { consumerGroup: `backlog_${group}`, messageCountMax: PULL_COUNT }
     const frames = pullFrames(reading, { brokerName, topic }, queueId)
     let offset = group * partCount
@@ -240,8 +240,8 @@ async function pullAll(side: Side, layout: BacklogLayout, pulls: Pulls): Promise
       requestedCount += PULL_COUNT
       if (earlyMs > 0) await sleep(earlyMs)
       const next = deferred<number>()
-      frames.write(lane.output, lane.expect(next, 0), offset)
-      lane.flush()
+      frames.write(connection.output, connection.expect(next, 0), offset)
+      connection.flush()
       offset = await next.promise
     }
     return offset - group * partCount
@@ -250,7 +250,7 @@ async function pullAll(side: Side, layout: BacklogLayout, pulls: Pulls): Promise
     const counts = Promise.all(Array.from({ length: readerCount }, read))
     return sumOf(await Promise.race([counts, failed.promise]))
   } finally {
-    for (const lane of lanes) lane.close()
+    for (const connection of connections) connection.close()
   }
 }
 

@@ -7,7 +7,7 @@ import { connect, type Socket } from 'node:net'
 import { connect as connectTls } from 'node:tls'
 import { type Deferred, deferred } from '../../../engine/base/deferred.ts'
 import { I32_BYTES, MIB } from '../../../engine/base/units.ts'
-import { LaneOutput } from '../../../net/cli/load/lane-output.ts'
+import { LoadOutput } from '../../../net/cli/load/load-output.ts'
 import { type Frame, FrameReader } from '../../../net/grpc/http2/frame-reader.ts'
 import * as Http2 from '../../../net/grpc/http2/frames.ts'
 import { parseAddress } from '../../../net/remoting/address.ts'
@@ -31,7 +31,7 @@ export class Http2Client {
   readonly #unsent: Stream[] = []
   readonly #encoder = new HeaderEncoder()
   readonly #block = Buffer.alloc(PAYLOAD_BYTES_MAX)
-  readonly #output = new LaneOutput()
+  readonly #output = new LoadOutput()
   readonly #reader = new FrameReader({ onFrame: (frame) => this.#onFrame(frame) }, 'client')
   #nextId = 1
   #sendWindowBytes = Http2.INITIAL_WINDOW_BYTES

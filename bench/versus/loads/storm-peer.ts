@@ -5,8 +5,8 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Cluster } from '../../../net/cli/bench/target/cluster.ts'
 import { TAIL_MS } from '../../../net/cli/load/catch-up.ts'
-import { Lane, type LaneDriver } from '../../../net/cli/load/lane.ts'
 import { LatencyLog } from '../../../net/cli/load/latency-log.ts'
+import { type ConnectionDriver, Lane } from '../../../net/cli/load/load-connection.ts'
 import { measurePhase } from '../../../net/cli/load/load-meter.ts'
 import { realisticMix } from '../../../net/cli/load/mix/message-mix.ts'
 import { topicsOf } from '../../../net/cli/load/mix/mix-options.ts'
@@ -54,7 +54,11 @@ async function storm(request: StormRequest, pool: SendPool, durationMs: number):
       if (served.size === request.connections && readMs >= startMs + durationMs) done.resolve()
       else send(lane)
     }
-    const driver: LaneDriver<undefined> = { readsBodies: false, onResponse, onFailure: done.reject }
+    const driver: ConnectionDriver<undefined> = {
+      readsBodies: false,
+      onResponse,
+      onFailure: done.reject,
+    }
     const connect = async (): Promise<void> => {
       const lane = (await Lane.open([[request.broker, 1]], driver))[0]!
       send(lane)

@@ -1,6 +1,6 @@
 /** Follows a stream of Redis by long polling, as `agena bench e2e` follows queues. */
 import { I64_BYTES } from '../../../engine/base/units.ts'
-import { type LaneOwner, openLaneSocket } from '../../../net/cli/load/lane-socket.ts'
+import { openLoadSocket, type SocketOwner } from '../../../net/cli/load/load-socket.ts'
 import { commandOf } from './redis-protocol.ts'
 
 /** A reply of Redis. Its numbers and errors do not occur here. */
@@ -24,7 +24,7 @@ export async function followStream(
   address: string,
   name: string,
   onEntry: (stampMs: number, nowMs: number) => void,
-  onFailure: LaneOwner['onFailure'],
+  onFailure: SocketOwner['onFailure'],
 ): Promise<void> {
   // Prebuilt like the pulls of `agena bench`: the time to build a command would count as latency.
   const start = commandOf([...READ, name, ''])
@@ -45,7 +45,7 @@ export async function followStream(
       onEntry(body.readDoubleBE(body.length - I64_BYTES), nowMs)
     }
   }
-  const socket = await openLaneSocket(address, { onBytes, onFailure })
+  const socket = await openLoadSocket(address, { onBytes, onFailure })
   read('0')
 }
 

@@ -8,10 +8,10 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { Deferred } from '../../../engine/base/deferred.ts'
 import { TAIL_MS } from '../../../net/cli/load/catch-up.ts'
 import { CpuAccount } from '../../../net/cli/load/cpu-account.ts'
-import { LaneOutput } from '../../../net/cli/load/lane-output.ts'
-import { openLaneSocket } from '../../../net/cli/load/lane-socket.ts'
 import { LatencyLog } from '../../../net/cli/load/latency-log.ts'
 import { type LoadFigures, type LoadMeter, measurePhase } from '../../../net/cli/load/load-meter.ts'
+import { LoadOutput } from '../../../net/cli/load/load-output.ts'
+import { openLoadSocket } from '../../../net/cli/load/load-socket.ts'
 import { realisticMix } from '../../../net/cli/load/mix/message-mix.ts'
 import { routeRequests } from '../../../net/cli/load/mix/message-source.ts'
 import { topicsOf } from '../../../net/cli/load/mix/mix-options.ts'
@@ -34,7 +34,7 @@ export interface StreamRequest extends SendShape, LoadTimes {
 
 interface Lane {
   readonly socket: Socket
-  readonly output: LaneOutput
+  readonly output: LoadOutput
   /** When the requests in flight were sent, the oldest first. */
   readonly sinceMs: number[]
 }
@@ -61,11 +61,11 @@ class StreamLoad {
   }
 
   async connect(read: ResponseReader): Promise<void> {
-    const socket = await openLaneSocket(this.#request.address, {
+    const socket = await openLoadSocket(this.#request.address, {
       onBytes: (received, length) => this.#onResponses(lane, read(received, length)),
       onFailure: this.#fail,
     })
-    const lane: Lane = { socket, output: new LaneOutput(), sinceMs: [] }
+    const lane: Lane = { socket, output: new LoadOutput(), sinceMs: [] }
     this.#lanes.push(lane)
   }
 

@@ -17,7 +17,7 @@ import type { EscapeScheduler } from './escape-scheduler.ts'
 import type { WaitingTimers } from './waiting-timers.ts'
 
 /** Messages that are on their way at a time. */
-const LANE_COUNT = 32
+const SLOT_COUNT = 32
 /** Longest timer, in ms, because the clock may be set. */
 const TIMER_MS_MAX = 500
 /** Pause after a failure, in ms. */
@@ -33,7 +33,7 @@ export interface TimedDeliveriesParts extends DeliveryContext {
 export class TimedDeliveries implements Capability {
   readonly #parts: TimedDeliveriesParts
   readonly #original: OriginalMessage
-  readonly #lanes: readonly Lane[]
+  readonly #slots: readonly DeliverySlot[]
   readonly #record = new TimedRecord()
   readonly #records: RecordCursor
   readonly #next = createDueMessage()
@@ -46,13 +46,13 @@ export class TimedDeliveries implements Capability {
       onResume: (afterMs) => this.#waitFor(afterMs),
     })
     this.#original = originalMessageOf(parts)
-    this.#lanes = Array.from({ length: LANE_COUNT }, () => new Lane(this))
+    this.#slots = Array.from({ length: SLOT_COUNT }, () => new DeliverySlot(this))
     this.wake()
   }
 
   wake(): void {
     if (this.#isClosed) return
-    for (const lane of this.#lanes) this.#parts.scheduler.schedule(lane)
+    for (const slot of this.#slots) this.#parts.scheduler.schedule(slot)
   }
 
   everySecond(): void {
@@ -67,7 +67,7 @@ export class TimedDeliveries implements Capability {
   }
 
   /** Sends the next message that is due. */
-  deliverNext(lane: Lane): DeliverOutcome {
+  deliverNext(slot: DeliverySlot): DeliverOutcome {
     const { waiting, scheduler } = this.#parts
     const next = this.#next
     while (!scheduler.isLimitReached) {
@@ -75,7 +75,7 @@ export class TimedDeliveries implements Capability {
       if (!waiting.get(next)) return DeliverOutcome.IDLE
       const leftMs = next.dueMs - this.#parts.store.log.clock()
       if (leftMs > 0) return this.#waitFor(leftMs)
-      const fault = this.#send(lane)
+      const fault = this.#send(slot)
       if (fault === undefined) return DeliverOutcome.IDLE
       if (fault !== '') {
         const { physicalOffset } = next
@@ -108,7 +108,7 @@ export class TimedDeliveries implements Capability {
    * @returns undefined when the message is on its way, or cannot be at the moment; why it has to be
    *   left out; an empty text when it was recalled or stored again
    */
-  #send(lane: Lane): string | undefined {
+  #send(slot: DeliverySlot): string | undefined {
     const { waiting, scheduler } = this.#parts
     const step = this.#records.read(this.#next)
     if (step === RecordStep.WAITING) return undefined
@@ -121,8 +121,8 @@ export class TimedDeliveries implements Capability {
     if (this.#original.take(bytes, view) === undefined) {
       return 'it has no valid REAL_TOPIC and REAL_QID'
     }
-    const outcome = scheduler.append(lane, this.#original.source)
-    if (outcome === AppendOutcome.APPENDED) lane.message = waiting.take()
+    const outcome = scheduler.append(slot, this.#original.source)
+    if (outcome === AppendOutcome.APPENDED) slot.message = waiting.take()
     return undefined
   }
 
@@ -136,7 +136,7 @@ export class TimedDeliveries implements Capability {
 }
 
 /** Has one message on its way. */
-class Lane implements DeliverySource {
+class DeliverySlot implements DeliverySource {
   message: DueMessage | undefined
   readonly #owner: TimedDeliveries
 

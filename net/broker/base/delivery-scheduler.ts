@@ -180,7 +180,7 @@ export class DeliveryScheduler implements StoreListener {
       return source.deliver(this)
     } catch (error) {
       if (!isFailedRead(error)) throw error
-      this.#store.reads.patience.report(error)
+      this.#store.reads.retryPolicy.report(error)
       if (this.#failed.size === 0)
         setTimeout(() => this.#release(this.#failed), READ_RETRY_MS).unref()
       this.#failed.add(source)

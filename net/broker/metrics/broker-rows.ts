@@ -96,7 +96,7 @@ export class BrokerRows {
     if (writer.row(BROKER)) for (const value of values) writer.value(value)
     writer.histogram(APPENDS, stats.putTimes.all)
     writer.histogram(FLUSHES, store.flushTimes)
-    writer.histogram(DISK_READS, store.reads.patience.waitTimes)
+    writer.histogram(DISK_READS, store.reads.retryPolicy.waitTimes)
     const { failedCount, corruptCount } = store.reads
     if (writer.row(OWN_READS)) for (const value of [failedCount, corruptCount]) writer.value(value)
     for (const [folder, { availableBytes, usedRatio }] of this.#disks) {

@@ -1,6 +1,6 @@
 /**
- * Takes the sends of a batch past their connections: the fast path stores all of them in one call,
- * and their responses go straight to the thread. A connection has many objects, and with hundreds
+ * Appends sends directly, bypassing per-connection state: the fast path stores a batch in one call,
+ * and the responses go straight to the thread. A connection has many objects, and with hundreds
  * of connections each send would find them gone from the processor's cache.
  *
  * A connection opens its shortcut while it has nothing to do for a send, see `SocketConnection`.

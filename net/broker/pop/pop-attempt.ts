@@ -25,6 +25,7 @@ import {
 } from './attempts.ts'
 import type { Delivery } from './deliveries.ts'
 import { withoutExpired } from './expired-retries.ts'
+import type { PoisonMessageLimiter } from './poison-message-limiter.ts'
 import { lightSourceOf, type Source } from './pop-admission.ts'
 import type {
   LightAttempt,
@@ -38,7 +39,6 @@ import type { PopQueue } from './pop-queue.ts'
 import type { PopQueues } from './pop-queues.ts'
 import type { QueueRead, QueueReader } from './queue-reader.ts'
 import type { Redelivery } from './redelivery.ts'
-import type { Suspects } from './suspects.ts'
 
 /** Reads of one queue that find no matching message, before other requests get their turn. */
 const SKIPPING_READS_MAX = 8
@@ -62,7 +62,7 @@ export interface PopAttemptParts {
   readonly retention: Pick<Retention, 'noteExpiredRetries' | 'noteHidden'>
   readonly queues: PopQueues
   readonly reader: QueueReader
-  readonly suspects: Suspects
+  readonly poisonLimiter: PoisonMessageLimiter
   readonly redelivery: Pick<Redelivery, 'giveUp'>
 }
 
@@ -432,7 +432,7 @@ export class PopAttempt implements PopResult, LightAttempt {
 
   #admits(queue: PopQueue, delivery: Delivery): boolean {
     const { prefetcher } = this.#request
-    if (prefetcher === undefined || this.#parts.suspects.admit(prefetcher, queue, delivery)) {
+    if (prefetcher === undefined || this.#parts.poisonLimiter.admit(prefetcher, queue, delivery)) {
       return true
     }
     this.isHeldBack = true

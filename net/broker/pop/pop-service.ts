@@ -20,6 +20,7 @@ import { Broadcasts } from './broadcast/broadcasts.ts'
 import type { Delivery } from './deliveries.ts'
 import { OrderWarnings } from './order-warnings.ts'
 import { hasMessages, type PeekResult, peek } from './peek.ts'
+import { PoisonMessageLimiter } from './poison-message-limiter.ts'
 import {
   checkInvisibleTime,
   checkMessageCount,
@@ -45,7 +46,6 @@ import { QueueReader } from './queue-reader.ts'
 import { Redelivery } from './redelivery.ts'
 import { RetryCopier, type RetryCopierParts } from './retry-copier.ts'
 import { ReviveLog } from './revive-log.ts'
-import { Suspects } from './suspects.ts'
 
 /** As long as a renewal for a gRPC push consumer. */
 const PROLONGED_MS = 60_000
@@ -134,7 +134,7 @@ export class PopService implements PopOperations, Capability {
       if (store.isLight(storedTopic)) this.onLightReadable?.(storedTopic, name, true)
     })
     const copier = new RetryCopier({ ...parts, queues })
-    const suspects = new Suspects(queues.clock, (queue) => this.#wake(queue))
+    const poisonLimiter = new PoisonMessageLimiter(queues.clock, (queue) => this.#wake(queue))
     this.#orderWarnings = new OrderWarnings(parts)
     this.#polls = polls
     this.#limits = parts.limits
@@ -146,7 +146,7 @@ export class PopService implements PopOperations, Capability {
       onUnlocked: (queue) => this.#wake(queue),
     })
     const shared = { config, groups, groupTopics, retention, store, stats }
-    this.#parts = { queues, reader, suspects, redelivery: this.#redelivery, ...shared }
+    this.#parts = { queues, reader, poisonLimiter, redelivery: this.#redelivery, ...shared }
     this.#reviveLog = new ReviveLog({ ...parts, copier })
     queues.restore()
     this.#broadcasts = new Broadcasts({ ...parts, queues })
@@ -173,7 +173,7 @@ export class PopService implements PopOperations, Capability {
     queue.outcomes.noteAck(handle)
     if (queue.isOrderly) this.#prolongPrefetched(queue)
     this.#parts.stats.pops.countAck(queue.group, queue.countedTopic)
-    this.#parts.suspects.noteOutcome(queue)
+    this.#parts.poisonLimiter.noteOutcome(queue)
     if (queue.isLocking && queue.inFlightCount === 0 && this.#mayHaveMore(queue)) this.#wake(queue)
     // A pop that was woken may have taken the next messages.
     if (queue.inFlightCount === 0) this.#parts.queues.closeIfSpare(queue)
@@ -193,7 +193,7 @@ export class PopService implements PopOperations, Capability {
     const dueMs = this.#parts.queues.clock() + change.invisibleMs
     const queue = this.#parts.queues.find(handle)
     if (queue?.hide(handle, dueMs, change) !== true) return undefined
-    this.#parts.suspects.noteOutcome(queue)
+    this.#parts.poisonLimiter.noteOutcome(queue)
     this.#broadcasts.touch(handle)
     if (!queue.isOrderly) {
       // RocketMQ stores a new checkpoint, and acknowledges the old one.
@@ -296,11 +296,11 @@ export class PopService implements PopOperations, Capability {
   }
 
   everySecond(): void {
-    const { queues, store, suspects } = this.#parts
+    const { queues, store, poisonLimiter } = this.#parts
     const { expiry, startOffset } = store.reads
     const state = `${startOffset} ${expiry?.version}`
     if (state !== this.#expiredState && queues.dropExpired()) this.#expiredState = state
-    suspects.release()
+    poisonLimiter.release()
     this.#broadcasts.everySecond()
     queues.closeIdle()
     queues.saveChanges()

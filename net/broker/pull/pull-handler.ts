@@ -173,7 +173,7 @@ export class PullHandler implements PullServer, StoreListener, Capability {
     this.#responder.answer(pull, result, { code: ResponseCode.PULL_RETRY_IMMEDIATELY, brokerId })
   }
 
-  /** Tells the consumer another offset, which holds until the keeper gets a pull from there. */
+  /** Sends the consumer an offset, which is pending until the master receives a pull at it. */
   #sendElsewhere(pull: Pull, nextBeginOffset: number): void {
     const { group, topic, queueId } = pull
     this.forget(pull)

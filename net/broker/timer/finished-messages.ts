@@ -7,7 +7,7 @@ import { KIB, SECOND_MS } from '../../../engine/base/units.ts'
 import type { RecordView } from '../../../engine/format/record-decoder.ts'
 import { type LogScanner, ScanStep } from '../../../engine/log/log-scanner.ts'
 import { secondOf } from '../../../engine/timer/timer-wheel.ts'
-import { isPassing } from '../../../workers/read/patient-reads.ts'
+import { isTransient } from '../../../workers/read/read-retry-policy.ts'
 import { READ_RETRY_MS } from '../../../workers/read/record-cursor.ts'
 import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { TIMER_TOPIC } from '../../protocol/system-topics.ts'
@@ -85,8 +85,8 @@ export class FinishedMessages {
       try {
         return await this.#scanFrom(store, scanner, firstDeliveryOffset(store, scanner, saved))
       } catch (error) {
-        if (!isPassing(error)) throw error
-        store.reads.patience.report(error)
+        if (!isTransient(error)) throw error
+        store.reads.retryPolicy.report(error)
       } finally {
         scanner.close()
       }

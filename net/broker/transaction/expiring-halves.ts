@@ -1,12 +1,12 @@
 /**
  * Keeps retention from deleting open transactions unnoticed. A segment is held until its half
  * messages are stored again, as abandoned ones. It is not held while the log rejects appends,
- * because its deletion may be what ends that: `ProducerQuestions` then logs and counts the loss.
+ * because its deletion may be what ends that: `TransactionChecker` then logs and counts the loss.
  */
 import type { Holder, SegmentRange } from '../../../workers/retention/holds.ts'
 import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { HalfState, type HalfTable } from './half-table.ts'
-import type { ProducerQuestions } from './producer-questions.ts'
+import type { TransactionChecker } from './transaction-checker.ts'
 
 /** Most messages that are stored again at once. Retention asks again after 100 ms. */
 const EVICTED_MAX = 10_000
@@ -14,7 +14,7 @@ const EVICTED_MAX = 10_000
 export interface ExpiringHalvesParts {
   readonly store: ThreadedStore
   readonly table: HalfTable
-  readonly questions: ProducerQuestions
+  readonly checker: TransactionChecker
   /** Whether the half messages from before the start are in the table. */
   readonly isRead: () => boolean
 }
@@ -29,7 +29,7 @@ export class ExpiringHalves implements Holder {
   }
 
   holds({ endOffset }: SegmentRange): boolean {
-    const { store, table, questions, isRead } = this.#parts
+    const { store, table, checker, isRead } = this.#parts
     if (!isRead()) return true
     if (store.log.obstacle !== undefined) return false
     let endingCount = 0
@@ -40,7 +40,7 @@ export class ExpiringHalves implements Holder {
       if (state === HalfState.OPEN) {
         if (offset < this.#nextOffset) continue
         this.#nextOffset = offset + 1
-        questions.evict(offset)
+        checker.evict(offset)
       }
       endingCount += 1
     }

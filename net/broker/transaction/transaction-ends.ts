@@ -23,7 +23,7 @@ import {
 } from '../../../engine/format/record-decoder.ts'
 import { AppendOutcome } from '../../../engine/log/append-outcome.ts'
 import type { QueueTail } from '../../../engine/log/queue-tail.ts'
-import { isPassing } from '../../../workers/read/patient-reads.ts'
+import { isTransient } from '../../../workers/read/read-retry-policy.ts'
 import { isFailedRead } from '../../../workers/read/record-cursor.ts'
 import type { StoreListener, ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import {
@@ -265,7 +265,7 @@ export class TransactionEnds implements StoreListener {
 
   /** A producer is asked about its commit again. The broker's own ends keep holding the segment. */
   #onFailed(offset: number, end: HalfEnd, error: unknown): void {
-    if (end !== HalfEnd.COMMIT && isPassing(error)) {
+    if (end !== HalfEnd.COMMIT && isTransient(error)) {
       this.#log.error('failed', `half message ${offset} is ended later: ${describeError(error)}`)
       setTimeout(() => this.#queue(offset, end), RETRY_MS).unref()
       return

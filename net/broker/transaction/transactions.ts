@@ -44,9 +44,9 @@ import type { HalfRecords } from './half-records.ts'
 import { HalfState, HalfTable } from './half-table.ts'
 import { OpenTransactions } from './open-transactions.ts'
 import { ProducerGroups } from './producer-groups.ts'
-import { ProducerQuestions } from './producer-questions.ts'
 import { TransactionRestore } from './restore-transactions.ts'
 import { type ScannedEnd, ScannedEnds } from './scanned-ends.ts'
+import { TransactionChecker } from './transaction-checker.ts'
 import { HalfEnd, TransactionEnds } from './transaction-ends.ts'
 import {
   TRANSACTION_GROUP,
@@ -82,7 +82,7 @@ export class Transactions implements Capability {
   readonly #original: OriginalMessage
   readonly #ends: TransactionEnds
   readonly #scannedEnds: ScannedEnds
-  readonly #questions: ProducerQuestions
+  readonly #checker: TransactionChecker
   readonly #check: DecisionCheck
   readonly #progress: TransactionProgress
   readonly #restore: TransactionRestore
@@ -126,7 +126,7 @@ export class Transactions implements Capability {
     this.#ends = ends
     this.#scannedEnds = new ScannedEnds({ ...parts, table, groups, ends, records, original })
     this.#check = new DecisionCheck(properties)
-    this.#questions = new ProducerQuestions({ ...parts, table, groups, properties, original, ends })
+    this.#checker = new TransactionChecker({ ...parts, table, groups, properties, original, ends })
     this.halves = new HalfMessages({
       config: parts.config,
       table,
@@ -158,7 +158,7 @@ export class Transactions implements Capability {
       new ExpiringHalves({
         store,
         table,
-        questions: this.#questions,
+        checker: this.#checker,
         isRead: () => this.#isRead,
       }),
     )
@@ -218,7 +218,7 @@ export class Transactions implements Capability {
     // After a failed write, some decisions are still to be written.
     if (this.#ends.pendingCount > 0) this.#ends.flush()
     if (this.#isRestored) this.#progress.note(this.#offsets())
-    if (this.#isLocallyRestored) void this.#questions.ask()
+    if (this.#isLocallyRestored) void this.#checker.ask()
   }
 
   onTopicChange(topic: string): void {

@@ -19,8 +19,8 @@ import {
   type ShardCount,
   withBrokerOptions,
 } from '../broker-arguments.ts'
-import type { ServeWeb } from '../console-door.ts'
 import { reachable } from '../health/local-servers.ts'
+import type { ServeWeb } from '../lazy-console-server.ts'
 import { hostNameOption, listenerOption } from '../repeated-options.ts'
 import { createScanProgress } from '../scan-progress.ts'
 import type { CheckedServer, ServerProcess } from '../server-process.ts'
@@ -131,9 +131,9 @@ async function withConsole(
 ): Promise<ServerProcess> {
   if (consolePort === 0) return started
   const openBeside = async () => {
-    const { CONSOLE_PORT, ConsoleDoor } = await import('../console-door.ts')
+    const { CONSOLE_PORT, LazyConsoleServer } = await import('../lazy-console-server.ts')
     const nameServers = [reachable(started.facts['namesrv'] ?? '')]
-    return ConsoleDoor.open({
+    return LazyConsoleServer.open({
       nameServers,
       serverTls,
       host: consoleHost,

@@ -13,7 +13,7 @@ import type { RawFrame } from '../../remoting/frame-splitter.ts'
 import { FLAG_ONEWAY } from '../../remoting/remoting-command.ts'
 import { LoadError } from './errors.ts'
 import { copyFew, DIGIT_MARK, FrameTemplate, type Stamper } from './frame-template.ts'
-import type { LaneOutput } from './lane-output.ts'
+import type { LoadOutput } from './load-output.ts'
 import type { LoadSigner } from './load-signer.ts'
 import { OPAQUE_FIRST } from './opaque-slots.ts'
 import { ResponseField } from './response-field.ts'
@@ -53,7 +53,7 @@ export class CommitFrames implements Stamper {
    * Adds the commit of a message to `output`.
    * @throws {LoadError} `LOAD_REFUSED` when the response to its send does not say where it is
    */
-  write(output: LaneOutput, group: string, topicIndex: number, response: RawFrame): void {
+  write(output: LoadOutput, group: string, topicIndex: number, response: RawFrame): void {
     this.#read(response)
     const widths =
       (this.#id.bytes * WIDTHS + this.#queueOffset.bytes) * WIDTHS +

@@ -10,8 +10,8 @@ import type { RawFrame } from '../../remoting/frame-splitter.ts'
 import { pullFrames } from './consumer-frames.ts'
 import { LoadError, refusal } from './errors.ts'
 import type { OffsetFrames } from './frame-template.ts'
-import { Lane, type LaneDriver } from './lane.ts'
 import type { LatencyLog } from './latency-log.ts'
+import { type ConnectionDriver, LoadConnection } from './load-connection.ts'
 import { LoadSigner } from './load-signer.ts'
 import type { QueueEnd } from './load-target.ts'
 import { fromMachineMs } from './machine-clock.ts'
@@ -36,16 +36,16 @@ const STRUCTURE_ONLY = { checkCrc: false } as const
 const CLOCK_ERROR_MS = 1
 
 /** Waits for messages by long polling, with one pull for each queue, and measures their latency. */
-export class Follower implements LaneDriver<Cursor>, Disposable {
+export class Follower implements ConnectionDriver<Cursor>, Disposable {
   readonly readsBodies = true
   /** Messages that were due earlier, by `performance.now()`, are ignored. */
   sinceMsMin = 0
   protected readonly latencies: LatencyLog
   readonly #tally = new MessageTally()
   readonly #view = createRecordView()
-  #lanes: readonly Lane<Cursor>[] = []
+  #connections: readonly LoadConnection<Cursor>[] = []
   /** The pulls that wait for the end of a pause; undefined without one. */
-  #paused: [Cursor, Lane<Cursor>][] | undefined
+  #paused: [Cursor, LoadConnection<Cursor>][] | undefined
   #failure: Error | undefined
 
   constructor(latencies: LatencyLog) {
@@ -61,14 +61,14 @@ export class Follower implements LaneDriver<Cursor>, Disposable {
   /** Opens one connection for each of `shapes`, and pulls from every queue. */
   async follow(shapes: readonly FollowShape[]): Promise<void> {
     const common = { suspendMs: SUSPEND_MS, signer: LoadSigner.given() }
-    this.#lanes = await Lane.open(
+    this.#connections = await LoadConnection.open(
       shapes.map(({ queues }) => [queues[0]!.address, queues.length]),
       this,
     )
     this.#paused = shapes.flatMap(({ queues, ...reading }, index) => {
-      return queues.map((queue): [Cursor, Lane<Cursor>] => {
+      return queues.map((queue): [Cursor, LoadConnection<Cursor>] => {
         const frames = pullFrames({ ...reading, ...common }, queue, queue.queueId)
-        return [{ frames, offset: queue.endOffset }, this.#lanes[index]!]
+        return [{ frames, offset: queue.endOffset }, this.#connections[index]!]
       })
     })
     this.setPaused(false)
@@ -76,18 +76,19 @@ export class Follower implements LaneDriver<Cursor>, Disposable {
 
   /** A pause sends no more pulls. Those in flight are still answered. */
   setPaused(isPaused: boolean): void {
-    for (const [cursor, lane] of isPaused ? [] : (this.#paused ?? [])) pull(cursor, lane)
+    for (const [cursor, connection] of isPaused ? [] : (this.#paused ?? []))
+      pull(cursor, connection)
     this.#paused = isPaused ? (this.#paused ?? []) : undefined
-    for (const lane of this.#lanes) lane.flush()
+    for (const connection of this.#connections) connection.flush()
   }
 
-  onResponse(cursor: Cursor, lane: Lane<Cursor>, frame: RawFrame): void {
-    const { header } = lane
-    if (header.code === ResponseCode.SUCCESS) this.#readRecords(frame, lane.readMs)
+  onResponse(cursor: Cursor, connection: LoadConnection<Cursor>, frame: RawFrame): void {
+    const { header } = connection
+    if (header.code === ResponseCode.SUCCESS) this.#readRecords(frame, connection.readMs)
     else if (!header.isQueueEnd) throw refusal('a pull', header.code, header.remark)
     cursor.offset = header.nextBeginOffset(frame)
-    if (this.#paused === undefined) pull(cursor, lane)
-    else this.#paused.push([cursor, lane])
+    if (this.#paused === undefined) pull(cursor, connection)
+    else this.#paused.push([cursor, connection])
   }
 
   onFailure(error: Error): void {
@@ -95,7 +96,7 @@ export class Follower implements LaneDriver<Cursor>, Disposable {
   }
 
   [Symbol.dispose](): void {
-    for (const lane of this.#lanes) lane.close()
+    for (const connection of this.#connections) connection.close()
   }
 
   /** Measures a message whose body begins with the time when its send was due. */
@@ -120,6 +121,6 @@ export class Follower implements LaneDriver<Cursor>, Disposable {
   }
 }
 
-function pull(cursor: Cursor, lane: Lane<Cursor>): void {
-  cursor.frames.write(lane.output, lane.expect(cursor, 0), cursor.offset)
+function pull(cursor: Cursor, connection: LoadConnection<Cursor>): void {
+  cursor.frames.write(connection.output, connection.expect(cursor, 0), cursor.offset)
 }

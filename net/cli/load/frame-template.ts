@@ -11,7 +11,7 @@ import { digitCountOf, writeDigits } from '../../remoting/decimal.ts'
 import { FRAME_PREFIX_BYTES } from '../../remoting/frame-format.ts'
 import { createRequest } from '../../remoting/remoting-command.ts'
 import { inJavaFieldOrder } from './java-map-order.ts'
-import type { LaneOutput } from './lane-output.ts'
+import type { LoadOutput } from './load-output.ts'
 import { type LoadSigner, SIGNATURE_MARK, SIGNED_VALUES_AT } from './load-signer.ts'
 import { OPAQUE_DIGITS, OPAQUE_FIRST } from './opaque-slots.ts'
 
@@ -76,7 +76,7 @@ export class FrameTemplate {
   }
 
   /** Adds a request to `output`. */
-  write(output: LaneOutput, opaque: number, stamper: Stamper): void {
+  write(output: LoadOutput, opaque: number, stamper: Stamper): void {
     const start = output.reserve(this.frame.length)
     const target = output.buffer
     target.set(this.frame, start)
@@ -110,7 +110,7 @@ export class OffsetFrames implements Stamper {
     this.#requestOf = requestOf
   }
 
-  write(output: LaneOutput, opaque: number, offset: number): void {
+  write(output: LoadOutput, opaque: number, offset: number): void {
     const digitCount = digitCountOf(offset)
     if (this.#templates[digitCount] === undefined) {
       const mark = DIGIT_MARK.repeat(digitCount)

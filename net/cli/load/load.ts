@@ -1,13 +1,13 @@
 import type { Deferred } from '../../../engine/base/deferred.ts'
 import { performance } from '../../../engine/base/real-timers.ts'
 import type { RawFrame } from '../../remoting/frame-splitter.ts'
-import { Lane, type LaneDriver } from './lane.ts'
+import { type ConnectionDriver, LoadConnection } from './load-connection.ts'
 import { type LoadFigures, type LoadMeter, measurePhase, type Phase } from './load-meter.ts'
 
 /** Drives many connections at once, in phases. A phase ends when it has nothing in flight. */
-export abstract class Load<Request> implements LaneDriver<Request>, AsyncDisposable {
+export abstract class Load<Request> implements ConnectionDriver<Request>, AsyncDisposable {
   readonly readsBodies = false
-  protected lanes: readonly Lane<Request>[] = []
+  protected connections: readonly LoadConnection<Request>[] = []
   /** Of the running phase. Between phases, there is no response. */
   protected meter!: LoadMeter
   protected messageCountMax = 0
@@ -23,11 +23,11 @@ export abstract class Load<Request> implements LaneDriver<Request>, AsyncDisposa
 
   /** Replaces the connections, which go to the brokers in turn. */
   async connect(length: number, inFlight: number): Promise<void> {
-    for (const lane of this.lanes) lane.close()
+    for (const connection of this.connections) connection.close()
     const plans = Array.from({ length }, (_, index) => {
       return [this.#addresses[index % this.#addresses.length]!, inFlight] as const
     })
-    this.lanes = await Lane.open(plans, this)
+    this.connections = await LoadConnection.open(plans, this)
   }
 
   /** Runs one phase until its last response. @throws {LoadError} {@link LoadMeter}'s codes */
@@ -40,15 +40,15 @@ export abstract class Load<Request> implements LaneDriver<Request>, AsyncDisposa
       this.endMs = nowMs + phase.durationMs
       this.#done = done
       this.begin(phase, nowMs)
-      for (const lane of this.lanes) lane.flush()
+      for (const connection of this.connections) connection.flush()
       this.endIfIdle()
     })
   }
 
-  abstract onResponse(request: Request, lane: Lane<Request>, frame: RawFrame): void
+  abstract onResponse(request: Request, connection: LoadConnection<Request>, frame: RawFrame): void
 
-  onRead(lane: Lane<Request>): void {
-    if (lane.slots.takenCount === 0) this.endIfIdle()
+  onRead(connection: LoadConnection<Request>): void {
+    if (connection.slots.takenCount === 0) this.endIfIdle()
   }
 
   onFailure(error: Error): void {
@@ -58,7 +58,7 @@ export abstract class Load<Request> implements LaneDriver<Request>, AsyncDisposa
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.endMs = 0
-    for (const lane of this.lanes) lane.close()
+    for (const connection of this.connections) connection.close()
   }
 
   /** Adds the first requests of a phase. */
@@ -70,6 +70,6 @@ export abstract class Load<Request> implements LaneDriver<Request>, AsyncDisposa
   }
 
   protected endIfIdle(): void {
-    if (this.lanes.every(({ slots }) => slots.takenCount === 0)) this.#done?.resolve()
+    if (this.connections.every(({ slots }) => slots.takenCount === 0)) this.#done?.resolve()
   }
 }

@@ -6,8 +6,8 @@ import { ResponseCode } from '../../protocol/response-code.ts'
 import { decodeFrame } from '../../remoting/command-codec.ts'
 import type { RawFrame } from '../../remoting/frame-splitter.ts'
 import { ackFrames, popFrames, type Reading, type Source } from './consumer-frames.ts'
-import type { Lane } from './lane.ts'
 import { Load } from './load.ts'
+import type { LoadConnection } from './load-connection.ts'
 import type { Phase } from './load-meter.ts'
 import type { FullQueue } from './load-target.ts'
 
@@ -46,16 +46,17 @@ export class PopLoad extends Load<Pop> {
     return super.connect(length, inFlight * this.#reading.messageCountMax)
   }
 
-  onResponse(pop: Pop, lane: Lane<Pop>, frame: RawFrame): void {
-    const { code, remark } = lane.header
+  onResponse(pop: Pop, connection: LoadConnection<Pop>, frame: RawFrame): void {
+    const { code, remark } = connection.header
     const isPopped = code === ResponseCode.SUCCESS || code === ResponseCode.POLLING_TIMEOUT
-    if (pop.bytes === undefined && isPopped) this.#acknowledge(pop, lane, frame)
+    if (pop.bytes === undefined && isPopped) this.#acknowledge(pop, connection, frame)
     else if (code === ResponseCode.SUCCESS) pop.ackedCount += 1
-    else this.meter.refuse(code, remark, lane.readMs)
+    else this.meter.refuse(code, remark, connection.readMs)
     pop.pendingCount -= 1
     if (pop.pendingCount > 0) return
-    if (pop.ackedCount > 0) this.meter.record(pop.ackedCount, pop.bytes!, lane.sinceMs, lane.readMs)
-    this.#pop(lane, lane.readMs)
+    if (pop.ackedCount > 0)
+      this.meter.record(pop.ackedCount, pop.bytes!, connection.sinceMs, connection.readMs)
+    this.#pop(connection, connection.readMs)
   }
 
   protected begin(_phase: Phase, nowMs: number): void {
@@ -65,37 +66,37 @@ export class PopLoad extends Load<Pop> {
     this.#sources = this.#queues.map((own) => [
       ...new Map(own.map((one) => [one.topic, one])).values(),
     ])
-    for (const lane of this.lanes) {
-      const popCount = lane.slots.slotCount / this.#reading.messageCountMax
-      for (let count = 0; count < popCount; count++) this.#pop(lane, nowMs)
+    for (const connection of this.connections) {
+      const popCount = connection.slots.slotCount / this.#reading.messageCountMax
+      for (let count = 0; count < popCount; count++) this.#pop(connection, nowMs)
     }
   }
 
-  #pop(lane: Lane<Pop>, nowMs: number): void {
-    const sources = this.#sources[lane.index % this.#sources.length]!
+  #pop(connection: LoadConnection<Pop>, nowMs: number): void {
+    const sources = this.#sources[connection.index % this.#sources.length]!
     if (!this.hasMore(nowMs) || sources.length === 0) return
     const source = sources.shift()!
     sources.push(source)
     const pop = { source, bytes: undefined, ackedCount: 0, pendingCount: 1 }
-    popFrames(this.#reading, source).write(lane.output, lane.expect(pop, nowMs), 0)
+    popFrames(this.#reading, source).write(connection.output, connection.expect(pop, nowMs), 0)
   }
 
-  #acknowledge(pop: Pop, lane: Lane<Pop>, frame: RawFrame): void {
+  #acknowledge(pop: Pop, connection: LoadConnection<Pop>, frame: RawFrame): void {
     const { extFields } = decodeFrame({ ...frame, bodyEnd: frame.headerEnd })
     const header = decodeHeader(PopMessageResponseHeader, extFields)
     const { popTime: popTimeMs, invisibleTime: invisibleMs, reviveQid: reviveQueueId } = header
     const { topic, brokerName } = pop.source
-    pop.bytes = lane.bodyBytes
+    pop.bytes = connection.bodyBytes
     for (const { queueId, queueOffsets, retryKind, startOffset } of decodeOffsetInfo(header)) {
       const info = { queueId, retryKind, startOffset, popTimeMs, invisibleMs, reviveQueueId }
       const frames = ackFrames(this.#reading, topic, { ...info, brokerName })
       for (const offset of queueOffsets)
-        frames.write(lane.output, lane.expect(pop, lane.sinceMs), offset)
+        frames.write(connection.output, connection.expect(pop, connection.sinceMs), offset)
       pop.pendingCount += queueOffsets.length
     }
     // RocketMQ also finds nothing while other pops have locked the queues.
     if (pop.pendingCount > 1 || header.restNum !== 0) return
-    const broker = lane.index % this.#sources.length
+    const broker = connection.index % this.#sources.length
     this.#sources[broker] = this.#sources[broker]!.filter((other) => other !== pop.source)
   }
 }

@@ -2,8 +2,8 @@ import { ResponseCode } from '../../protocol/response-code.ts'
 import type { RawFrame } from '../../remoting/frame-splitter.ts'
 import { pullFrames, type Reading } from './consumer-frames.ts'
 import type { OffsetFrames } from './frame-template.ts'
-import type { Lane } from './lane.ts'
 import { Load } from './load.ts'
+import type { LoadConnection } from './load-connection.ts'
 import type { Phase } from './load-meter.ts'
 import { dealt, type FullQueue } from './load-target.ts'
 
@@ -26,7 +26,7 @@ interface Cursor {
 export class PullLoad extends Load<Reader> {
   readonly #reading: Reading
   readonly #queues: readonly (readonly FullQueue[])[]
-  /** For each lane. */
+  /** For each connection. */
   #readers: readonly (readonly Reader[])[] = []
 
   /** @param queues for each broker that has any */
@@ -50,30 +50,35 @@ export class PullLoad extends Load<Reader> {
     return super.connect(length, inFlight)
   }
 
-  onResponse(reader: Reader, lane: Lane<Reader>, frame: RawFrame): void {
-    const { header, readMs } = lane
+  onResponse(reader: Reader, connection: LoadConnection<Reader>, frame: RawFrame): void {
+    const { header, readMs } = connection
     const cursor = reader.cursors[reader.index]!
     const { minOffset, endOffset } = cursor.queue
     const nextOffset = header.nextBeginOffset(frame)
     if (header.code === ResponseCode.SUCCESS && nextOffset > cursor.offset) {
-      this.meter.record(nextOffset - cursor.offset, lane.bodyBytes, lane.sinceMs, readMs)
+      this.meter.record(
+        nextOffset - cursor.offset,
+        connection.bodyBytes,
+        connection.sinceMs,
+        readMs,
+      )
       cursor.offset = nextOffset < endOffset ? nextOffset : minOffset
     } else if (header.isQueueEnd) cursor.offset = minOffset
     else this.meter.refuse(header.code, header.remark, readMs)
     reader.index = (reader.index + 1) % reader.cursors.length
-    if (this.hasMore(readMs)) pull(reader, lane, readMs)
+    if (this.hasMore(readMs)) pull(reader, connection, readMs)
   }
 
   protected begin(_phase: Phase, nowMs: number): void {
-    for (const lane of this.lanes) {
-      for (const reader of this.#readers[lane.index]!) pull(reader, lane, nowMs)
+    for (const connection of this.connections) {
+      for (const reader of this.#readers[connection.index]!) pull(reader, connection, nowMs)
     }
   }
 }
 
-function pull(reader: Reader, lane: Lane<Reader>, nowMs: number): void {
+function pull(reader: Reader, connection: LoadConnection<Reader>, nowMs: number): void {
   const { frames, offset } = reader.cursors[reader.index]!
-  frames.write(lane.output, lane.expect(reader, nowMs), offset)
+  frames.write(connection.output, connection.expect(reader, nowMs), offset)
 }
 
 /**

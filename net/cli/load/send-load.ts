@@ -1,8 +1,8 @@
 import { performance, systemClock } from '../../../engine/base/real-timers.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import type { RawFrame } from '../../remoting/frame-splitter.ts'
-import type { Lane } from './lane.ts'
 import { Load } from './load.ts'
+import type { LoadConnection } from './load-connection.ts'
 import type { Phase } from './load-meter.ts'
 import { LoadSigner } from './load-signer.ts'
 import type { BrokerQueues } from './load-target.ts'
@@ -21,7 +21,7 @@ export class SendLoad extends Load<Send> {
   readonly #batchCount: number
   #schedule: SendSchedule | undefined
   #sentCount = 0
-  #laneIndex = 0
+  #connectionIndex = 0
 
   /** Builds the frames. @param share see {@link LoadKeys} */
   constructor(
@@ -44,10 +44,10 @@ export class SendLoad extends Load<Send> {
     this.endIfIdle()
   }
 
-  onResponse(send: Send, lane: Lane<Send>, frame: RawFrame): void {
-    const { header, sinceMs, readMs } = lane
+  onResponse(send: Send, connection: LoadConnection<Send>, frame: RawFrame): void {
+    const { header, sinceMs, readMs } = connection
     if (header.code === ResponseCode.SUCCESS) {
-      send.commits?.write(lane.output, send.producerGroup, send.topicIndex, frame)
+      send.commits?.write(connection.output, send.producerGroup, send.topicIndex, frame)
       this.meter.record(this.#batchCount, send.bodyBytes, sinceMs, readMs)
       if (this.pools[0]!.shape.isBodyStamped === true) this.tally.add(toMachineMs(sinceMs))
     } else {
@@ -56,16 +56,17 @@ export class SendLoad extends Load<Send> {
     }
   }
 
-  override onRead(lane: Lane<Send>): void {
-    if (this.#schedule === undefined) this.#fill(lane)
-    super.onRead(lane)
+  override onRead(connection: LoadConnection<Send>): void {
+    if (this.#schedule === undefined) this.#fill(connection)
+    super.onRead(connection)
   }
 
   protected begin({ ratePerSecond, waiting }: Phase, nowMs: number): void {
     this.#sentCount = 0
-    this.#laneIndex = 0
+    this.#connectionIndex = 0
     this.#schedule = undefined
-    if (ratePerSecond === undefined) for (const lane of this.lanes) this.#fill(lane)
+    if (ratePerSecond === undefined)
+      for (const connection of this.connections) this.#fill(connection)
     else {
       this.#schedule = new SendSchedule(ratePerSecond / this.#batchCount, nowMs, waiting)
       this.#sendDue(this.#schedule)
@@ -77,40 +78,40 @@ export class SendLoad extends Load<Send> {
     if (nextMs === undefined || !this.hasMore(nextMs, this.#sentCount)) super.endIfIdle()
   }
 
-  #fill(lane: Lane<Send>): void {
+  #fill(connection: LoadConnection<Send>): void {
     const nowMs = performance.now()
     const wallMs = systemClock()
-    while (!lane.slots.isFull && this.hasMore(nowMs, this.#sentCount))
-      this.#send(lane, nowMs, wallMs)
+    while (!connection.slots.isFull && this.hasMore(nowMs, this.#sentCount))
+      this.#send(connection, nowMs, wallMs)
   }
 
-  /** Sends the requests that are due, if the lanes have room, and waits for the next one. */
+  /** Sends the requests that are due, if the connections have room, and waits for the next one. */
   #sendDue(schedule: SendSchedule): void {
     if (this.#schedule !== schedule || this.failure !== undefined) return
     const nowMs = performance.now()
     const wallMs = systemClock()
     while (schedule.nextMs <= nowMs && this.hasMore(schedule.nextMs, this.#sentCount)) {
-      const lane = this.#nextFreeLane()
-      if (lane === undefined) break
-      this.#send(lane, schedule.nextMs, wallMs)
+      const connection = this.#nextFreeConnection()
+      if (connection === undefined) break
+      this.#send(connection, schedule.nextMs, wallMs)
       schedule.advance()
     }
-    for (const lane of this.lanes) lane.flush()
+    for (const connection of this.connections) connection.flush()
     if (this.hasMore(schedule.nextMs, this.#sentCount))
       schedule.wait(nowMs, () => this.#sendDue(schedule))
   }
 
-  #send(lane: Lane<Send>, sinceMs: number, wallMs: number): void {
-    const pool = this.pools[lane.index % this.pools.length]!
-    pool.write(lane.output, lane.expect(pool.next, sinceMs), wallMs, sinceMs)
+  #send(connection: LoadConnection<Send>, sinceMs: number, wallMs: number): void {
+    const pool = this.pools[connection.index % this.pools.length]!
+    pool.write(connection.output, connection.expect(pool.next, sinceMs), wallMs, sinceMs)
     this.#sentCount += this.#batchCount
   }
 
-  #nextFreeLane(): Lane<Send> | undefined {
-    for (let tried = 0; tried < this.lanes.length; tried++) {
-      const lane = this.lanes[this.#laneIndex]!
-      this.#laneIndex = (this.#laneIndex + 1) % this.lanes.length
-      if (!lane.slots.isFull) return lane
+  #nextFreeConnection(): LoadConnection<Send> | undefined {
+    for (let tried = 0; tried < this.connections.length; tried++) {
+      const connection = this.connections[this.#connectionIndex]!
+      this.#connectionIndex = (this.#connectionIndex + 1) % this.connections.length
+      if (!connection.slots.isFull) return connection
     }
     return undefined
   }

@@ -1,7 +1,7 @@
 import { writeDigits } from '../../remoting/decimal.ts'
 import { CommitFrames } from './commit-frames.ts'
 import { copyFew, type FrameTemplate, type Stamper } from './frame-template.ts'
-import type { LaneOutput } from './lane-output.ts'
+import type { LoadOutput } from './load-output.ts'
 import { toMachineMs } from './machine-clock.ts'
 import { KeySerials } from './mix/key-serials.ts'
 import type { MixShape } from './mix/message-mix.ts'
@@ -81,7 +81,7 @@ export class SendPool implements Stamper {
    * @param wallMs the time of day, in ms since 1970
    * @param sinceMs the start of its latency, by `performance.now()`
    */
-  write(output: LaneOutput, opaque: number, wallMs: number, sinceMs: number): void {
+  write(output: LoadOutput, opaque: number, wallMs: number, sinceMs: number): void {
     if (wallMs !== this.#wallMs) writeDigits(this.#bornDigits, 0, wallMs, TIMESTAMP_DIGITS)
     this.#wallMs = wallMs
     this.#sinceMs = sinceMs

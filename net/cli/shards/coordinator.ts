@@ -13,10 +13,10 @@ import type {
   Update,
 } from '../../broker/sharing/shard-link.ts'
 import { settledBefore } from '../../remoting/settled-before.ts'
+import { ChangeLock } from './change-lock.ts'
 import type { CommonSettings } from './common-settings.ts'
 import { ShardError } from './errors.ts'
 import type { LedgerFile } from './ledger-file.ts'
-import { Turns } from './turns.ts'
 
 /** Longest wait for the shards after a change. They may wait three seconds for name servers. */
 const CONFIRM_MS_MAX = 4000
@@ -44,7 +44,7 @@ export interface CoordinatorParts {
 
 export class Coordinator {
   readonly #parts: CoordinatorParts
-  readonly #turns = new Turns<Member>(TURN_MS_MAX)
+  readonly #changeLock = new ChangeLock<Member>(TURN_MS_MAX)
   readonly #rounds = new SerialTasks()
   /** The processes that have joined, with the outcome of their last update. */
   readonly #members = new Map<Member, Promise<string | undefined>>()
@@ -69,18 +69,18 @@ export class Coordinator {
     void member.ended.then(() => {
       this.#members.delete(member)
       this.#joining.delete(member)
-      this.#turns.leave(member)
+      this.#changeLock.leave(member)
     })
     return {
       join: (offer) => this.#join(member, offer),
       takeTurn: async () => {
-        const turn = await this.#turns.take(member)
+        const turn = await this.#changeLock.take(member)
         await this.#rounds.settled()
         return turn
       },
       propose: (proposal) => this.#accept(member, proposal),
       endTurn: (turn) => {
-        this.#turns.end(turn)
+        this.#changeLock.end(turn)
         return this.#confirmed()
       },
       changeSettings: async (properties) => {
@@ -160,7 +160,7 @@ export class Coordinator {
 
   #accept({ title }: Member, proposal: Proposal): Promise<void> {
     const { file, logger } = this.#parts
-    const settled = file.ledger.accept(proposal, this.#turns.isCurrent(proposal.turn))
+    const settled = file.ledger.accept(proposal, this.#changeLock.isCurrent(proposal.turn))
     if (settled.length > 0) logger.warn(`all shards get ${listed(settled)} as ${title} has it`)
     return this.#round()
   }

@@ -14,7 +14,7 @@ import { ClientError } from '../message/client-error.ts'
 import { type MessageQueue, queueKey } from '../message/message-queue.ts'
 import type { PulledMessage } from '../message/pulled-messages.ts'
 import { hasTime, nextSlice } from '../message/time-slice.ts'
-import { type ConsumeSource, Dispatcher, type Lane, type MessageTarget } from './dispatcher.ts'
+import { type ConsumeSource, Dispatcher, type Inbox, type MessageTarget } from './dispatcher.ts'
 import type { ListenerCall, ListenerCalls } from './listener-calls.ts'
 import { isDone, type ListenerOutcome } from './listener-outcome.ts'
 import {
@@ -42,7 +42,7 @@ export interface ConsumptionOptions {
 }
 
 interface Call extends ListenerCall {
-  readonly lane: Lane
+  readonly inbox: Inbox
   /** Its place in `#calls`; -1 when it has ended or timed out. */
   index: number
 }
@@ -119,7 +119,7 @@ export class Consumption implements MessageTarget {
     const key = queueKey(source.queue)
     this.#dispatcher.finish(source)
     if (!this.#isOrderly) source.processQueue.drop()
-    for (const { context } of this.#calls.filter(({ lane }) => lane.source === source)) {
+    for (const { context } of this.#calls.filter(({ inbox }) => inbox.source === source)) {
       context.abort(new ClientError('CLIENT_QUEUE_NOT_ASSIGNED', `the consumer has lost ${key}`))
     }
     const waiters = this.#busy.get(key)
@@ -165,38 +165,38 @@ export class Consumption implements MessageTarget {
         this.#pumpLater()
         break
       }
-      const lane = this.#dispatcher.next(this.#nowMs)
-      if (lane === undefined) break
-      if (this.#options.pauses.has(lane.topic)) {
-        const taken = lane.take(1)
-        void this.#returnInTurn(lane.source, () => this.#postpone(lane, taken))
-      } else if (!this.#isOrderly || this.#acquire(lane)) this.#start(lane)
+      const inbox = this.#dispatcher.next(this.#nowMs)
+      if (inbox === undefined) break
+      if (this.#options.pauses.has(inbox.topic)) {
+        const taken = inbox.take(1)
+        void this.#returnInTurn(inbox.source, () => this.#postpone(inbox, taken))
+      } else if (!this.#isOrderly || this.#acquire(inbox)) this.#start(inbox)
     }
     this.#isPumping = false
   }
 
-  /** Reserves an orderly queue for one call, or else blocks its lane. */
-  #acquire(lane: Lane): boolean {
-    const waiters = this.#busy.get(lane.queueKey)
-    if (waiters === undefined && this.#options.isHeld(lane.source.queue)) {
-      this.#busy.set(lane.queueKey, [])
+  /** Reserves an orderly queue for one call, or else blocks its inbox. */
+  #acquire(inbox: Inbox): boolean {
+    const waiters = this.#busy.get(inbox.queueKey)
+    if (waiters === undefined && this.#options.isHeld(inbox.source.queue)) {
+      this.#busy.set(inbox.queueKey, [])
       return true
     }
-    if (waiters === undefined) this.#suspend(lane, CHECK_MS)
-    else waiters.push(this.#dispatcher.block(lane))
+    if (waiters === undefined) this.#suspend(inbox, CHECK_MS)
+    else waiters.push(this.#dispatcher.block(inbox))
     return false
   }
 
-  #suspend(lane: Lane, ms: number): void {
-    setTimeout(this.#dispatcher.block(lane), ms).unref()
+  #suspend(inbox: Inbox, ms: number): void {
+    setTimeout(this.#dispatcher.block(inbox), ms).unref()
   }
 
-  #start(lane: Lane): void {
+  #start(inbox: Inbox): void {
     const { calls } = this.#options
     const call: Call = {
-      lane,
-      messages: lane.take(this.#batchSizeMax),
-      context: calls.contextOf(lane.source.queue),
+      inbox,
+      messages: inbox.take(this.#batchSizeMax),
+      context: calls.contextOf(inbox.source.queue),
       isRetried: true,
       startedMs: this.#nowMs,
       index: this.#calls.length,
@@ -204,7 +204,7 @@ export class Consumption implements MessageTarget {
     }
     this.#calls.push(call)
     this.#slots.begin()
-    lane.source.onCall?.(call.messages, call.startedMs)
+    inbox.source.onCall?.(call.messages, call.startedMs)
     calls.start(call)
     // The listener has used time before its first `await`, and the next call starts at once.
     if (call.index >= 0 && this.#slots.count < this.#concurrency) this.#nowMs = performance.now()
@@ -229,7 +229,7 @@ export class Consumption implements MessageTarget {
     this.#returning.end()
   }
 
-  async #postpone({ source, topic }: Lane, taken: readonly PulledMessage[]): Promise<void> {
+  async #postpone({ source, topic }: Inbox, taken: readonly PulledMessage[]): Promise<void> {
     try {
       await this.#options.postpone!(taken[0]!)
       if (!source.processQueue.isDropped) source.complete(taken)
@@ -254,7 +254,7 @@ export class Consumption implements MessageTarget {
   }
 
   #conclude(call: Call, outcome: ListenerOutcome, endedMs: number): void {
-    const { context, index, lane, messages } = call
+    const { context, index, inbox, messages } = call
     if (index < 0) return
     const last = this.#calls.pop()!
     if (last !== call) {
@@ -264,32 +264,32 @@ export class Consumption implements MessageTarget {
     call.index = -1
     const isSuccess = isDone(outcome)
     this.counters.record(messages.length, isSuccess, endedMs - call.startedMs)
-    const isManual = this.#isOrderly && (!context.autoCommit || lane.uncommitted.length > 0)
-    if (lane.source.processQueue.isDropped || (!isSuccess && context.isInterrupted)) {
+    const isManual = this.#isOrderly && (!context.autoCommit || inbox.uncommitted.length > 0)
+    if (inbox.source.processQueue.isDropped || (!isSuccess && context.isInterrupted)) {
       // The next owner of the queue gets these messages again.
-      this.#release(lane, endedMs)
+      this.#release(inbox, endedMs)
     } else if (isSuccess && !isManual) {
-      lane.source.complete(messages, endedMs)
-      this.#release(lane, endedMs)
+      inbox.source.complete(messages, endedMs)
+      this.#release(inbox, endedMs)
     } else if (this.#isOrderly) {
-      void this.#settleInOrder(call, outcome).finally(() => this.#release(lane, performance.now()))
+      void this.#settleInOrder(call, outcome).finally(() => this.#release(inbox, performance.now()))
     } else {
-      void this.#returnInTurn(lane.source, () => this.#handBack(call))
-      this.#release(lane, endedMs)
+      void this.#returnInTurn(inbox.source, () => this.#handBack(call))
+      this.#release(inbox, endedMs)
     }
   }
 
-  #release(lane: Lane, nowMs: number): void {
+  #release(inbox: Inbox, nowMs: number): void {
     if (this.#isOrderly) {
-      for (const wake of this.#busy.get(lane.queueKey)!) wake()
-      this.#busy.delete(lane.queueKey)
+      for (const wake of this.#busy.get(inbox.queueKey)!) wake()
+      this.#busy.delete(inbox.queueKey)
     }
     this.#slots.end()
     this.#pump(nowMs)
   }
 
   /** Hands messages back to a broker. The listener gets those again that no broker takes. */
-  async #handBack({ context: { delayLevel }, lane: { source }, messages }: Call): Promise<void> {
+  async #handBack({ context: { delayLevel }, inbox: { source }, messages }: Call): Promise<void> {
     const kept: PulledMessage[] = []
     for (const pulled of messages) {
       if (!(await this.#trySendBack(pulled, delayLevel))) kept.push(withOneMoreTry(pulled))
@@ -298,36 +298,41 @@ export class Consumption implements MessageTarget {
     if (kept.length > 0) setTimeout(() => this.add(source, kept), RETRY_HERE_MS).unref()
   }
 
-  /** Commits, or puts messages back at the head of their lane for another call after a pause. */
+  /** Commits, or puts messages back at the head of their inbox for another call after a pause. */
   async #settleInOrder(
-    { context, lane, messages }: Call,
+    { context, inbox, messages }: Call,
     { kind }: ListenerOutcome,
   ): Promise<void> {
     const { config } = this.#options
-    const { processQueue, complete } = lane.source
+    const { processQueue, complete } = inbox.source
     // The listener was not called for an unreadable body, and could not set `autoCommit` to false.
-    const autoCommit = context.autoCommit && !(kind === 'unreadable' && lane.uncommitted.length > 0)
+    const autoCommit =
+      context.autoCommit && !(kind === 'unreadable' && inbox.uncommitted.length > 0)
     const isFailure = kind !== 'success' && kind !== 'commit' && kind !== 'rollback'
     let retried: PulledMessage[] = []
     for (const pulled of messages) {
       const isSpent =
         kind === 'unreadable' || pulled.message.reconsumeTimes >= reconsumeTimesMaxOf(config)
       if (!isFailure || (isSpent && (await this.#trySendBack(pulled, 0))))
-        lane.uncommitted.push(pulled)
+        inbox.uncommitted.push(pulled)
       else retried.push(kind === 'unreadable' ? pulled : withOneMoreTry(pulled))
     }
     if (processQueue.isDropped) return
     if (autoCommit ? retried.length < messages.length : kind === 'commit') {
-      complete(lane.uncommitted.splice(0))
-    } else if (kind === 'rollback') retried = lane.uncommitted.splice(0)
+      complete(inbox.uncommitted.splice(0))
+    } else if (kind === 'rollback') retried = inbox.uncommitted.splice(0)
     if (retried.length > 0) {
-      lane.waiting.prepend(retried)
+      inbox.waiting.prepend(retried)
       const wantedMs = context.suspendMs < 0 ? config.suspendMs : context.suspendMs
       const pauseMs = Math.min(Math.max(wantedMs, SUSPEND_MS_MIN), SUSPEND_MS_MAX)
-      this.#suspend(lane, pauseMs)
-      lane.source.onFailure?.(retried, pauseMs)
-    } else if (lane.waiting.size === 0 && lane.uncommitted.length > 0 && !processQueue.overdraw()) {
-      const held = `${lane.uncommitted.length} messages of ${lane.queueKey} wait for a commit`
+      this.#suspend(inbox, pauseMs)
+      inbox.source.onFailure?.(retried, pauseMs)
+    } else if (
+      inbox.waiting.size === 0 &&
+      inbox.uncommitted.length > 0 &&
+      !processQueue.overdraw()
+    ) {
+      const held = `${inbox.uncommitted.length} messages of ${inbox.queueKey} wait for a commit`
       const remedy = 'commit earlier, or raise queueCountMax and totalCountMax'
       this.#log.warn('uncommitted', `${held}, and no more are pulled: ${remedy}`)
     }

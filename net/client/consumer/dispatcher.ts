@@ -29,18 +29,18 @@ export interface MessageTarget {
   finish(source: ConsumeSource): Promise<void> | undefined
 }
 
-/** A change of the lane after each message would defeat the CPU's caches. */
+/** A change of the inbox after each message would defeat the CPU's caches. */
 const TURN_MS = 5
 
 /** The waiting messages of one source and topic. Only a retry queue has several topics. */
-export class Lane {
+export class Inbox {
   readonly source: ConsumeSource
   readonly topic: string
   readonly queueKey: string
   readonly waiting = new Fifo<PulledMessage>()
   /** Messages that an orderly listener has got but not committed (`autoCommit` is false). */
   readonly uncommitted: PulledMessage[] = []
-  /** Number of reasons for which the lane has to wait. */
+  /** Number of reasons for which the inbox has to wait. */
   blockCount = 0
   isInRotation = false
 
@@ -70,14 +70,14 @@ export class Dispatcher implements MessageTarget {
   readonly #pauses: QueuePauses | undefined
   readonly #onReady: () => void
   readonly #postponesRetries: boolean
-  readonly #lanes = new Map<ConsumeSource, Map<string, Lane>>()
-  /** Lanes by topic, both in the order of their turns. One that is not ready drops out. */
-  readonly #rotation = new Map<string, Fifo<Lane>>()
-  #current: Lane | undefined
+  readonly #inboxes = new Map<ConsumeSource, Map<string, Inbox>>()
+  /** Inboxes by topic, both in the order of their turns. One that is not ready drops out. */
+  readonly #rotation = new Map<string, Fifo<Inbox>>()
+  #current: Inbox | undefined
   #turnEndMs = 0
 
   /**
-   * @param onReady called when {@link next} may have a lane again
+   * @param onReady called when {@link next} may have an inbox again
    * @param pauses given when a paused topic, with its retries, is not to be delivered
    * @param postponesRetries the caller takes the retries of a paused topic too, to send them back
    */
@@ -89,33 +89,33 @@ export class Dispatcher implements MessageTarget {
 
   add(source: ConsumeSource, messages: readonly PulledMessage[]): void {
     if (source.processQueue.isDropped) return
-    const lanes = this.#lanes.get(source) ?? new Map<string, Lane>()
-    this.#lanes.set(source, lanes)
+    const inboxes = this.#inboxes.get(source) ?? new Map<string, Inbox>()
+    this.#inboxes.set(source, inboxes)
     const isSplit = this.#pauses !== undefined && isRetryTopic(source.queue.topic)
-    let lane: Lane | undefined
+    let inbox: Inbox | undefined
     for (const pulled of messages) {
       const { topic } = isSplit ? pulled.message : source.queue
-      if (lane?.topic !== topic) {
-        lane = lanes.get(topic) ?? new Lane(source, topic)
-        lanes.set(topic, lane)
+      if (inbox?.topic !== topic) {
+        inbox = inboxes.get(topic) ?? new Inbox(source, topic)
+        inboxes.set(topic, inbox)
       }
-      lane.waiting.push(pulled)
+      inbox.waiting.push(pulled)
     }
-    for (const each of lanes.values()) this.#offer(each)
+    for (const each of inboxes.values()) this.#offer(each)
   }
 
   finish(source: ConsumeSource): undefined {
-    for (const lane of this.#lanes.get(source)?.values() ?? []) {
-      lane.blockCount += 1
-      // A pause or a hung listener may keep the lane for long.
-      while (lane.waiting.size > 0) lane.waiting.shift()
+    for (const inbox of this.#inboxes.get(source)?.values() ?? []) {
+      inbox.blockCount += 1
+      // A pause or a hung listener may keep the inbox for long.
+      while (inbox.waiting.size > 0) inbox.waiting.shift()
     }
-    this.#lanes.delete(source)
+    this.#inboxes.delete(source)
   }
 
   /** Delivers no message of a source from this offset on. */
   truncate(source: ConsumeSource, queueOffset: number): void {
-    for (const { waiting } of this.#lanes.get(source)?.values() ?? []) {
+    for (const { waiting } of this.#inboxes.get(source)?.values() ?? []) {
       for (let count = waiting.size; count > 0; count -= 1) {
         const pulled = waiting.shift()!
         if (pulled.queueOffset < queueOffset) waiting.push(pulled)
@@ -123,23 +123,23 @@ export class Dispatcher implements MessageTarget {
     }
   }
 
-  /** The lane whose turn is next; undefined when no message can be delivered. */
-  rotate(): Lane | undefined {
-    for (const [topic, lanes] of this.#rotation) {
+  /** The inbox whose turn is next; undefined when no message can be delivered. */
+  rotate(): Inbox | undefined {
+    for (const [topic, inboxes] of this.#rotation) {
       this.#rotation.delete(topic)
-      for (let lane = lanes.shift(); lane !== undefined; lane = lanes.shift()) {
-        lane.isInRotation = this.#isReady(lane)
-        if (!lane.isInRotation) continue
-        lanes.push(lane)
-        this.#rotation.set(topic, lanes)
-        return lane
+      for (let inbox = inboxes.shift(); inbox !== undefined; inbox = inboxes.shift()) {
+        inbox.isInRotation = this.#isReady(inbox)
+        if (!inbox.isInRotation) continue
+        inboxes.push(inbox)
+        this.#rotation.set(topic, inboxes)
+        return inbox
       }
     }
     return undefined
   }
 
-  /** Does the same as {@link rotate}, but lets a lane keep its turn for {@link TURN_MS}. */
-  next(nowMs: number): Lane | undefined {
+  /** Does the same as {@link rotate}, but lets an inbox keep its turn for {@link TURN_MS}. */
+  next(nowMs: number): Inbox | undefined {
     const current = this.#current
     if (current !== undefined && nowMs < this.#turnEndMs && this.#isReady(current)) return current
     this.#turnEndMs = nowMs + TURN_MS
@@ -147,33 +147,33 @@ export class Dispatcher implements MessageTarget {
     return this.#current
   }
 
-  /** Skips `lane` until the returned function is called. */
-  block(lane: Lane): () => void {
-    lane.blockCount += 1
+  /** Skips `inbox` until the returned function is called. */
+  block(inbox: Inbox): () => void {
+    inbox.blockCount += 1
     return () => {
-      lane.blockCount -= 1
-      this.#offer(lane)
+      inbox.blockCount -= 1
+      this.#offer(inbox)
     }
   }
 
-  #offer(lane: Lane): void {
-    if (!this.#isReady(lane)) return
-    if (!lane.isInRotation) {
-      lane.isInRotation = true
-      const lanes = this.#rotation.get(lane.topic) ?? new Fifo()
-      lanes.push(lane)
-      this.#rotation.set(lane.topic, lanes)
+  #offer(inbox: Inbox): void {
+    if (!this.#isReady(inbox)) return
+    if (!inbox.isInRotation) {
+      inbox.isInRotation = true
+      const inboxes = this.#rotation.get(inbox.topic) ?? new Fifo()
+      inboxes.push(inbox)
+      this.#rotation.set(inbox.topic, inboxes)
     }
     this.#onReady()
   }
 
-  /** Blocks a lane that it finds paused. */
-  #isReady(lane: Lane): boolean {
-    if (lane.blockCount > 0 || lane.waiting.size === 0) return false
-    const isPostponed = this.#postponesRetries && lane.source.hasOneTopic !== true
-    const { topic } = isPostponed ? lane.source.queue : lane
+  /** Blocks an inbox that it finds paused. */
+  #isReady(inbox: Inbox): boolean {
+    if (inbox.blockCount > 0 || inbox.waiting.size === 0) return false
+    const isPostponed = this.#postponesRetries && inbox.source.hasOneTopic !== true
+    const { topic } = isPostponed ? inbox.source.queue : inbox
     if (!this.#pauses?.has(topic)) return true
-    void this.#pauses.resumed(topic).then(this.block(lane))
+    void this.#pauses.resumed(topic).then(this.block(inbox))
     return false
   }
 }

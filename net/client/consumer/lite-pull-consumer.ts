@@ -21,7 +21,7 @@ import { hasTime, nextSlice } from '../message/time-slice.ts'
 import { warnUnknownOptions } from '../producer/unknown-fields.ts'
 import { queueLimitsOf } from './consumer-options.ts'
 import { openConsumeHooks } from './consumer-trace.ts'
-import { Dispatcher, type Lane } from './dispatcher.ts'
+import { Dispatcher, type Inbox } from './dispatcher.ts'
 import { GroupMember } from './group-member.ts'
 import {
   type LitePullConsumerConfig,
@@ -201,8 +201,8 @@ export class LitePullConsumer
     for (;;) {
       if (!hasTime()) await nextSlice()
       if (this.status !== 'open') return []
-      const lane = this.#nextLane()
-      if (lane !== undefined) return this.#take(lane, countMax)
+      const inbox = this.#nextInbox()
+      if (inbox !== undefined) return this.#take(inbox, countMax)
       const leftMs = deadlineMs - performance.now()
       if (leftMs <= 0) return []
       await this.#nextPull(Math.min(leftMs, TIMEOUT_MS_MAX))
@@ -329,23 +329,23 @@ export class LitePullConsumer
     return this.hold.during(() => retryWhileAway(this.#config.requestTimeoutMs, call))
   }
 
-  /** Blocks the lanes whose queue has a seek in progress. */
-  #nextLane(): Lane | undefined {
+  /** Blocks the inboxes whose queue has a seek in progress. */
+  #nextInbox(): Inbox | undefined {
     for (;;) {
-      const lane = this.#dispatcher.rotate()
-      const seek = lane && this.#member.queues.pauses.seeks.get(lane.queueKey)
-      if (seek === undefined) return lane
-      void seek.then(this.#dispatcher.block(lane!))
+      const inbox = this.#dispatcher.rotate()
+      const seek = inbox && this.#member.queues.pauses.seeks.get(inbox.queueKey)
+      if (seek === undefined) return inbox
+      void seek.then(this.#dispatcher.block(inbox!))
     }
   }
 
   /** @throws {ClientError} `CLIENT_BODY_UNREADABLE`, until a seek skips the message */
-  #take(lane: Lane, countMax: number): readonly ReceivedMessage[] {
-    const { failure } = lane.waiting.first!
+  #take(inbox: Inbox, countMax: number): readonly ReceivedMessage[] {
+    const { failure } = inbox.waiting.first!
     if (failure !== undefined) throw failure
-    const taken = lane.take(countMax)
+    const taken = inbox.take(countMax)
     const messages = taken.map(({ message }) => unwrapMessage(this.#config.namespace, message))
-    lane.source.complete(taken)
+    inbox.source.complete(taken)
     this.#counters.succeededCount += messages.length
     this.#hooks.returned(this.#config.group, messages)
     return messages

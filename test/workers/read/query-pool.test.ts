@@ -9,8 +9,8 @@ import { nodeFileSystem } from '../../../engine/file/node-file-system.ts'
 import { storeLayout } from '../../../engine/file/store-layout.ts'
 import { indexKeyHash } from '../../../engine/format/index-format.ts'
 import { createRecordSource } from '../../../engine/format/record-encoder.ts'
-import { PatientReads } from '../../../workers/read/patient-reads.ts'
-import { type PatientPoolParts, QueryPool } from '../../../workers/read/query-pool.ts'
+import { QueryPool, type RetryingPoolParts } from '../../../workers/read/query-pool.ts'
+import { ReadRetryPolicy } from '../../../workers/read/read-retry-policy.ts'
 import { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { type TemporaryFolder, temporaryFolder } from '../../helpers/temporary-folder.ts'
 import { whenBuilt } from '../../helpers/until.ts'
@@ -44,7 +44,7 @@ beforeEach(() => {
   isInMemory = () => true
   warmed = []
   loadFailureCount = 0
-  const parts: PatientPoolParts = {
+  const parts: RetryingPoolParts = {
     files: {
       ...files,
       readCached: (fd, target, start, lengthBytes, position) =>
@@ -53,7 +53,7 @@ beforeEach(() => {
     layout: storeLayout(folder.path),
     config: store.config,
     segmentBytes: store.log.segments.segmentBytes,
-    patience: new PatientReads(silentLogger),
+    retryPolicy: new ReadRetryPolicy(silentLogger),
     warm: async (ranges) => {
       loadFailureCount -= 1
       if (loadFailureCount >= 0) throw Object.assign(new Error('bad sector'), { code: 'EIO' })

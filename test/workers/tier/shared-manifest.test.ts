@@ -11,7 +11,7 @@ import {
   type ManifestDraft,
   manifestKey,
 } from '../../../engine/tier/manifest.ts'
-import { outwaitLease } from '../../../workers/tier/lease.ts'
+import { waitForLeaseExpiry } from '../../../workers/tier/lease.ts'
 import { FolderStore } from '../../../workers/tier/objects/folder-store.ts'
 import { SharedManifest } from '../../../workers/tier/shared-manifest.ts'
 import { temporaryFolder } from '../../helpers/temporary-folder.ts'
@@ -87,6 +87,6 @@ test('a lease that is corrupt, or older than any clock says, does not count as e
     override get = async () => ({ bytes: Buffer.from('{"renewedMs":17'), version: '' })
   }
   const objects = new Answered(folder.path)
-  const ended = outwaitLease(objects, writer, 'the tier')
+  const ended = waitForLeaseExpiry(objects, writer, 'the tier')
   await expect(ended).rejects.toMatchObject({ code: 'STORE_TIER_FENCED' })
 })

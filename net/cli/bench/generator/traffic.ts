@@ -65,8 +65,8 @@ export class Traffic implements AsyncDisposable {
 
   /** Starts the processes. The consumers wait at the ends of the queues. */
   static async open(plan: TrafficPlan, cleanup: Cleanup): Promise<Traffic> {
-    const lanes = await planConsumers(plan)
-    const traffic = new Traffic(plan, Math.min(plan.generatorCount, lanes.length), cleanup)
+    const shapes = await planConsumers(plan)
+    const traffic = new Traffic(plan, Math.min(plan.generatorCount, shapes.length), cleanup)
     const { targets, topics, mix } = plan
     const brokers = targets.map(({ address, brokerName, queueCount }) => {
       return { address, brokerName, queueCount }
@@ -77,7 +77,7 @@ export class Traffic implements AsyncDisposable {
         return producer.call('prepareSends', brokers, topics, own, index / length)
       }),
       ...traffic.consumers.map((consumer, index, { length }) => {
-        return consumer.call('follow', dealt(lanes, index, length))
+        return consumer.call('follow', dealt(shapes, index, length))
       }),
     ])
     return traffic
@@ -197,16 +197,16 @@ async function tallyOf(processes: readonly GeneratorProcess[]): Promise<Tally> {
 }
 
 async function planConsumers(plan: TrafficPlan): Promise<FollowShape[]> {
-  const lanes: FollowShape[] = []
+  const shapes: FollowShape[] = []
   for (const target of plan.groups.length === 0 ? [] : plan.targets) {
     const ends = await queueEnds(target, new TopicNames(...plan.topics))
     const count = Math.min(plan.consumerCount, ends.length)
     for (const consumerGroup of plan.groups) {
       for (let index = 0; index < count; index++) {
         const queues = dealt(ends, index, count)
-        lanes.push({ consumerGroup, queues, messageCountMax: MESSAGES_PER_PULL })
+        shapes.push({ consumerGroup, queues, messageCountMax: MESSAGES_PER_PULL })
       }
     }
   }
-  return lanes
+  return shapes
 }

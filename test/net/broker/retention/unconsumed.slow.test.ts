@@ -6,7 +6,7 @@
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test, vi } from 'vitest'
-import { ProducerQuestions } from '../../../../net/broker/transaction/producer-questions.ts'
+import { TransactionChecker } from '../../../../net/broker/transaction/transaction-checker.ts'
 import { formatInspection } from '../../../../net/cli/inspect/format-inspection.ts'
 import { inspectStore } from '../../../../net/cli/inspect/inspect-store.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
@@ -178,7 +178,7 @@ test('keepUnconsumedMessages keeps an open transaction and commits it on a full 
   await set(running.ask, NO_SPACE)
   const { log } = running.broker.store
   await expect.poll(() => log.obstacle?.message).toContain('open transactions hold')
-  using checks = vi.spyOn(ProducerQuestions.prototype, 'ask')
+  using checks = vi.spyOn(TransactionChecker.prototype, 'ask')
   running.nowMs += 5 * HOUR_MS
   await until(() => checks.mock.calls.length >= 2)
   expect(running.broker.store.maxQueueOffset('RMQ_SYS_TRANS_HALF_TOPIC', 0)).toBe(1)

@@ -10,7 +10,7 @@ import {
 } from '../../../../engine/format/properties-codec.ts'
 import { CommitFrames } from '../../../../net/cli/load/commit-frames.ts'
 import { pullFrames } from '../../../../net/cli/load/consumer-frames.ts'
-import { LaneOutput } from '../../../../net/cli/load/lane-output.ts'
+import { LoadOutput } from '../../../../net/cli/load/load-output.ts'
 import { LoadSigner } from '../../../../net/cli/load/load-signer.ts'
 import { toMachineMs } from '../../../../net/cli/load/machine-clock.ts'
 import { realisticMix } from '../../../../net/cli/load/mix/message-mix.ts'
@@ -43,7 +43,7 @@ function poolOf(shape: Partial<SendPoolShape>): SendPool {
 
 function sends(count: number, shape: Partial<SendPoolShape> = {}): RemotingCommand[] {
   const pool = poolOf(shape)
-  const output = new LaneOutput()
+  const output = new LoadOutput()
   for (let index = 0; index < count; index++) pool.write(output, 1_000_000 + index, NOW_MS, index)
   return commandsIn(output.collected())
 }
@@ -136,7 +136,7 @@ test.each([
   `{"extFields":{"transactionId": "AB", "queueOffset": 117, "msgId": "${OFFSET_ID}"}}`,
 ])('a commit locates the half message of the response %s', (text) => {
   const commits = new CommitFrames({ brokerName: '代理', topics: new TopicNames('T', 12), signer })
-  const output = new LaneOutput()
+  const output = new LoadOutput()
   const response = headerFrameOf(text)
   for (const topic of [3, 11]) commits.write(output, `group-${topic}`, topic, response)
   const [, commit] = commandsIn(output.collected())
@@ -163,7 +163,7 @@ test.each([
 
 test('commits have offsets of any width, also from a broker with marks in its name', () => {
   const commits = new CommitFrames({ brokerName: 'a^!', topics: new TopicNames('T'), signer })
-  const output = new LaneOutput()
+  const output = new LoadOutput()
   const offsets = [0, 999, 1000, 2 ** 40, 0]
   for (const offset of offsets) {
     const msgId = offset.toString(16).padStart(32, '0')
@@ -182,7 +182,7 @@ test('a pull is signed with its offset', () => {
   const reading = { consumerGroup: 'g', messageCountMax: 32, signer }
   const frames = pullFrames(reading, { topic: 'T', brokerName: 'b' }, 1)
   for (const offset of [0, 7, 12_345, 54_321]) {
-    const output = new LaneOutput()
+    const output = new LoadOutput()
     frames.write(output, 1_000_005, offset)
     const [pull] = commandsIn(output.collected())
     expect(pull?.extFields.get('queueOffset')).toBe(String(offset))
@@ -191,7 +191,7 @@ test('a pull is signed with its offset', () => {
 })
 
 test('frames that a socket has not sent yet are not overwritten', () => {
-  const output = new LaneOutput()
+  const output = new LoadOutput()
   const queued: Uint8Array[] = []
   const socket = {
     writableLength: 1,

@@ -6,7 +6,7 @@
 import { expect, test } from 'vitest'
 import { silentLogger } from '../../../engine/base/logger.ts'
 import type { BrokerOptions } from '../../../net/broker/options/broker-config.ts'
-import { ConsoleDoor } from '../../../net/cli/console-door.ts'
+import { LazyConsoleServer } from '../../../net/cli/lazy-console-server.ts'
 import { freePort } from '../../../scripts/java/free-ports.ts'
 import { Issuer } from '../../helpers/certificates.ts'
 import { RunningStandalone } from '../../helpers/running-standalone.ts'
@@ -18,7 +18,7 @@ async function withConsole(
 ): Promise<void> {
   await using running = await RunningStandalone.start(options)
   const { broker, nameServerAddress } = running.server
-  const door = await ConsoleDoor.open({
+  const door = await LazyConsoleServer.open({
     nameServers: [nameServerAddress],
     serverTls: broker.config.tls,
     firstPort: await freePort(),

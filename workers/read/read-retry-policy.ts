@@ -1,9 +1,9 @@
 /**
  * The store's one policy for reads that fail:
  *
- * - A failure that may pass (no descriptor, no mapping, a bad sector, a time-out) is counted and
+ * - A transient failure (no descriptor, no mapping, a bad sector, a time-out) is counted and
  *   logged, and the read is repeated after a growing pause.
- * - After {@link PATIENCE_MS} its caller gets the error, so that no request waits for ever. Nothing
+ * - After {@link RETRY_TIMEOUT_MS} its caller gets the error, so that no request waits for ever. Nothing
  *   is skipped: a client asks again, and so does the broker for its own deliveries.
  * - Every other error, such as a corrupt record, ends the read at once.
  */
@@ -15,17 +15,17 @@ import { clearTimeout, performance, setTimeout } from '../../engine/base/real-ti
 import { TimeHistogram } from '../../engine/base/time-histogram.ts'
 
 /** Less than the 3 s that clients wait for a response. */
-export const PATIENCE_MS = 2_000
+export const RETRY_TIMEOUT_MS = 2_000
 const FIRST_PAUSE_MS = 20
 const PAUSE_MS_MAX = 500
 
-/** Whether the files or the system caused an error, and it may pass. */
-export function isPassing(error: unknown): boolean {
+/** Whether the files or the system caused an error, so that a retry may succeed. */
+export function isTransient(error: unknown): boolean {
   const code = systemErrorCode(error) ?? ''
   return /^(E[A-Z]+|STORE_(IO_FAILED|MAPPING_FAILED|NOT_READY|TIER_UNAVAILABLE))$/.test(code)
 }
 
-export class PatientReads {
+export class ReadRetryPolicy {
   /** Attempts that have failed. */
   failedCount = 0
   /** @internal Durations of the reads that had to wait for the disk or the tier. */
@@ -46,10 +46,10 @@ export class PatientReads {
       try {
         return await attempt()
       } catch (error) {
-        if (!isPassing(error)) throw error
+        if (!isTransient(error)) throw error
         this.assertOpen()
         const failure = this.report(error)
-        deadlineMs ??= performance.now() + PATIENCE_MS
+        deadlineMs ??= performance.now() + RETRY_TIMEOUT_MS
         if (performance.now() + pauseMs > deadlineMs) throw failure
       }
       await this.#pause(pauseMs)

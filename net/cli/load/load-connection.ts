@@ -2,19 +2,19 @@ import type { Socket } from 'node:net'
 import { performance } from '../../../engine/base/real-timers.ts'
 import { KIB, MIB } from '../../../engine/base/units.ts'
 import { type FrameSink, FrameSplitter, type RawFrame } from '../../remoting/frame-splitter.ts'
-import { LaneOutput } from './lane-output.ts'
-import { closeLaneSocket, type LaneOwner, openLaneSocket } from './lane-socket.ts'
+import { LoadOutput } from './load-output.ts'
+import { closeLoadSocket, openLoadSocket, type SocketOwner } from './load-socket.ts'
 import { OpaqueSlots } from './opaque-slots.ts'
 import { ResponseHeader } from './response-header.ts'
 
-/** Decides what a lane sends. `Request` is what it wants to know again with a response. */
-export interface LaneDriver<Request> {
+/** Decides what a connection sends. `Request` is what it wants to know again with a response. */
+export interface ConnectionDriver<Request> {
   /** Whether it needs the bodies of responses. Otherwise large ones are skipped, not collected. */
   readonly readsBodies: boolean
-  /** Takes a response, of which the lane has the header and the times. */
-  onResponse(request: Request, lane: Lane<Request>, frame: RawFrame): void
+  /** Takes a response, of which the connection has the header and the times. */
+  onResponse(request: Request, connection: LoadConnection<Request>, frame: RawFrame): void
   /** Called after all responses of one read. */
-  onRead?(lane: Lane<Request>): void
+  onRead?(connection: LoadConnection<Request>): void
   onFailure(error: Error): void
 }
 
@@ -22,24 +22,24 @@ const FRAME_BYTES_MAX = 64 * MIB
 const SKIPPED_FRAME_BYTES_MIN = 16 * KIB
 
 /** One connection of a load. The requests that follow a read leave with one write. */
-export class Lane<Request> implements LaneOwner, FrameSink {
-  /** Its position among the lanes of its driver. */
+export class LoadConnection<Request> implements SocketOwner, FrameSink {
+  /** Its position among the connections of its driver. */
   readonly index: number
-  readonly output = new LaneOutput()
+  readonly output = new LoadOutput()
   readonly slots: OpaqueSlots
   /** The current response, the size of its body, the start of its latency and its arrival. */
   readonly header = new ResponseHeader()
   bodyBytes = 0
   sinceMs = Number.NaN
   readMs = Number.NaN
-  readonly #driver: LaneDriver<Request>
+  readonly #driver: ConnectionDriver<Request>
   readonly #splitter: FrameSplitter
   /** By slot. */
   readonly #requests: Request[] = []
   readonly #sinceMs: Float64Array
   #socket!: Socket
 
-  private constructor(index: number, slotCount: number, driver: LaneDriver<Request>) {
+  private constructor(index: number, slotCount: number, driver: ConnectionDriver<Request>) {
     this.index = index
     this.slots = new OpaqueSlots(slotCount)
     this.#sinceMs = new Float64Array(slotCount)
@@ -49,25 +49,25 @@ export class Lane<Request> implements LaneOwner, FrameSink {
   }
 
   /**
-   * Connects all lanes or none. Each has a slot for each request in flight.
+   * Connects all connections or none. Each has a slot for each request in flight.
    * @throws {RemotingError} `REMOTING_CONNECT_FAILED`
    */
   static async open<Request>(
     plans: readonly (readonly [address: string, slotCount: number])[],
-    driver: LaneDriver<Request>,
-  ): Promise<Lane<Request>[]> {
-    const lanes: Lane<Request>[] = []
+    driver: ConnectionDriver<Request>,
+  ): Promise<LoadConnection<Request>[]> {
+    const connections: LoadConnection<Request>[] = []
     try {
       for (const [address, slotCount] of plans) {
-        const lane = new Lane(lanes.length, slotCount, driver)
-        lane.#socket = await openLaneSocket(address, lane)
-        lanes.push(lane)
+        const connection = new LoadConnection(connections.length, slotCount, driver)
+        connection.#socket = await openLoadSocket(address, connection)
+        connections.push(connection)
       }
     } catch (error) {
-      for (const lane of lanes) lane.close()
+      for (const connection of connections) connection.close()
       throw error
     }
-    return lanes
+    return connections
   }
 
   /** Takes a slot, and returns the opaque for the frame, which the caller adds to the output. */
@@ -83,7 +83,7 @@ export class Lane<Request> implements LaneOwner, FrameSink {
   }
 
   close(): void {
-    closeLaneSocket(this.#socket)
+    closeLoadSocket(this.#socket)
   }
 
   onBytes(received: Buffer, length: number): void {

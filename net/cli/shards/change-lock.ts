@@ -1,7 +1,7 @@
 import { clearTimeout, setTimeout } from '../../../engine/base/real-timers.ts'
 
 /** Lets one request at a time change the shared tables, in the order of their arrival. */
-export class Turns<Owner> {
+export class ChangeLock<Owner> {
   readonly #limitMs: number
   /** The first one has its turn. */
   #queue: { readonly owner: Owner; readonly turn: number; readonly begin: () => void }[] = []

@@ -43,7 +43,7 @@ const TABLE_COUNT_MAX = 1_000_000
 /** Most messages that are moved at once. */
 const MOVED_MAX = 1000
 
-export interface ProducerQuestionsParts {
+export interface TransactionCheckerParts {
   readonly store: ThreadedStore
   readonly config: BrokerConfig
   readonly topics: TopicConfigs
@@ -80,15 +80,15 @@ interface Askable {
   count: number
 }
 
-export class ProducerQuestions {
-  readonly #parts: ProducerQuestionsParts
+export class TransactionChecker {
+  readonly #parts: TransactionCheckerParts
   readonly #view = createRecordView()
   readonly #log: LimitedLogger
   readonly #startedMs: number
   #turn = 0
   #isAsking = false
 
-  constructor(parts: ProducerQuestionsParts) {
+  constructor(parts: TransactionCheckerParts) {
     this.#parts = parts
     this.#log = new LimitedLogger(parts.logger)
     this.#startedMs = parts.store.log.clock()

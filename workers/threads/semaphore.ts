@@ -1,5 +1,5 @@
 /** Runs tasks in order of arrival, but only some at the same time. */
-export class Turns {
+export class Semaphore {
   readonly #waiting: (() => void)[] = []
   #freeCount: number
 

@@ -30,7 +30,7 @@ const HOST = '127.0.0.1'
 /** `Broker.serveWeb`, which adds the broker's metrics. */
 export type ServeWeb = (options: ThreadServerOptions) => Promise<unknown>
 
-export interface ConsoleDoorOptions {
+export interface LazyConsoleOptions {
   readonly nameServers: readonly string[]
   /** The settings of the servers, which may take encrypted connections only. */
   readonly serverTls: TlsOptions
@@ -46,8 +46,8 @@ export interface ConsoleDoorOptions {
   readonly serve?: ServeWeb | undefined
 }
 
-export class ConsoleDoor implements Beside {
-  readonly #options: ConsoleDoorOptions
+export class LazyConsoleServer implements Beside {
+  readonly #options: LazyConsoleOptions
   readonly #host: string
   readonly #logger: Logger
   readonly #serve: ServeWeb
@@ -58,7 +58,7 @@ export class ConsoleDoor implements Beside {
   #thread: WebThread | undefined
   #port = 0
 
-  private constructor(options: ConsoleDoorOptions) {
+  private constructor(options: LazyConsoleOptions) {
     const { host = HOST, logger, serve } = options
     this.#options = options
     this.#host = host
@@ -74,14 +74,14 @@ export class ConsoleDoor implements Beside {
    * Undefined when all ports are taken, since the server beside it works without a console.
    * @throws {AgenaError} `CONSOLE_EXPOSED`, `WEB_LISTEN_FAILED`, for a host other than loopback
    */
-  static async open(options: ConsoleDoorOptions): Promise<ConsoleDoor | undefined> {
+  static async open(options: LazyConsoleOptions): Promise<LazyConsoleServer | undefined> {
     const { firstPort, logger } = options
-    const door = new ConsoleDoor(options)
-    if (!isLoopback(door.#host)) return door.#publish(firstPort)
+    const lazy = new LazyConsoleServer(options)
+    if (!isLoopback(lazy.#host)) return lazy.#publish(firstPort)
     for (let port = firstPort; port <= firstPort + PORT_TRY_COUNT; port += 1) {
       try {
-        await door.#listen(port)
-        return door
+        await lazy.#listen(port)
+        return lazy
       } catch (error) {
         if (systemErrorCode(error) === 'EADDRINUSE') continue
         logger.warn(`no console: ${describeError(error)}`)

@@ -4,7 +4,7 @@ import { KIB } from '../../../engine/base/units.ts'
 const BYTES_FIRST = 4 * KIB
 
 /** Collects the frames of one connection, which then leave with one write. */
-export class LaneOutput {
+export class LoadOutput {
   /** Changes with {@link reserve}. */
   buffer: Buffer = Buffer.allocUnsafeSlow(BYTES_FIRST)
   /** The collected frames are at `start..end`. The socket may still need the bytes before. */

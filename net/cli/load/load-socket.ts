@@ -8,7 +8,7 @@ import { RemotingError } from '../../remoting/errors.ts'
 import { givenTls } from '../given-tls.ts'
 
 /** The owner of a load generator's connection. */
-export interface LaneOwner {
+export interface SocketOwner {
   /** Takes the bytes `0..length` of `received`, which is valid only during the call. */
   onBytes(received: Buffer, length: number): void
   /** Called when the connection is lost, or when {@link onBytes} threw. */
@@ -22,7 +22,7 @@ const receiveBuffer = Buffer.allocUnsafeSlow(256 * KIB)
  * Connects to `address` (`host:port`).
  * @throws {RemotingError} `REMOTING_CONNECT_FAILED`, `REMOTING_ADDRESS_INVALID`
  */
-export async function openLaneSocket(address: string, owner: LaneOwner): Promise<Socket> {
+export async function openLoadSocket(address: string, owner: SocketOwner): Promise<Socket> {
   const tls = connectionTls(givenTls())
   const socket =
     tls === undefined ? plainSocket(address, owner) : await secureSocket(address, owner, tls())
@@ -40,7 +40,7 @@ export async function openLaneSocket(address: string, owner: LaneOwner): Promise
   })
 }
 
-function plainSocket(address: string, owner: LaneOwner): Socket {
+function plainSocket(address: string, owner: SocketOwner): Socket {
   const callback = (length: number): boolean => {
     receive(owner, receiveBuffer, length)
     return true
@@ -51,7 +51,7 @@ function plainSocket(address: string, owner: LaneOwner): Socket {
 
 async function secureSocket(
   address: string,
-  owner: LaneOwner,
+  owner: SocketOwner,
   options: ConnectionOptions,
 ): Promise<Socket> {
   const { connectSecurely } = await import('../../remoting/tls/secure-socket.ts')
@@ -59,7 +59,7 @@ async function secureSocket(
   return socket.on('data', (chunk: Buffer) => receive(owner, chunk, chunk.length))
 }
 
-function receive(owner: LaneOwner, received: Buffer, length: number): void {
+function receive(owner: SocketOwner, received: Buffer, length: number): void {
   try {
     owner.onBytes(received, length)
   } catch (error) {
@@ -67,8 +67,8 @@ function receive(owner: LaneOwner, received: Buffer, length: number): void {
   }
 }
 
-/** Closes a connection without a call of {@link LaneOwner.onFailure}. */
-export function closeLaneSocket(socket: Socket): void {
+/** Closes a connection without a call of {@link SocketOwner.onFailure}. */
+export function closeLoadSocket(socket: Socket): void {
   socket.removeAllListeners('close')
   socket.destroy()
 }

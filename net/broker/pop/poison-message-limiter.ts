@@ -19,7 +19,7 @@ interface Holder {
   readonly waiting: Set<PopQueue>
 }
 
-export class Suspects {
+export class PoisonMessageLimiter {
   /** By the id of the consumer. */
   readonly #holders = new Map<string, Holder>()
   /** The queues of all held messages. */

@@ -36,7 +36,7 @@ export type RecoveryReport =
  * @returns the store, with its recovery done if a thread is worthwhile
  * @throws {StoreError} as `MessageStore.open`; `STORE_WORKER_FAILED`. The lock is then released.
  */
-export async function recoverAside(
+export async function recoverInThread(
   { config, logger }: MessageStorePlace,
   prepared: PreparedStore,
   known: ScannedRuns,
