@@ -5,9 +5,9 @@ export const GIB = 1024 * MIB
 
 /** Durations in milliseconds. */
 export const SECOND_MS = 1000
-export const MINUTE_MS = 60 * SECOND_MS
-export const HOUR_MS = 60 * MINUTE_MS
-export const DAY_MS = 24 * HOUR_MS
+export const MINUTE_MS = 60_000
+export const HOUR_MS = 3_600_000
+export const DAY_MS = 86_400_000
 
 export const US_PER_MS = 1000
 export const NS_PER_MS = 1_000_000

@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { Cluster } from '../../../net/cli/bench/target/cluster.ts'
 import { TAIL_MS } from '../../../net/cli/load/catch-up.ts'
 import { LatencyLog } from '../../../net/cli/load/latency-log.ts'
-import { type ConnectionDriver, Lane } from '../../../net/cli/load/load-connection.ts'
+import { type ConnectionDriver, LoadConnection } from '../../../net/cli/load/load-connection.ts'
 import { measurePhase } from '../../../net/cli/load/load-meter.ts'
 import { realisticMix } from '../../../net/cli/load/mix/message-mix.ts'
 import { topicsOf } from '../../../net/cli/load/mix/mix-options.ts'
@@ -36,23 +36,23 @@ async function measure(request: StormRequest): Promise<Sample> {
 
 /** Ends when the time is over, and every producer has an acknowledgement. */
 async function storm(request: StormRequest, pool: SendPool, durationMs: number): Promise<Sample> {
-  const served = new Set<Lane<undefined>>()
+  const served = new Set<LoadConnection<undefined>>()
   const startMs = performance.now()
   let lastFirstMs = startMs
-  const send = (lane: Lane<undefined>): void => {
+  const send = (connection: LoadConnection<undefined>): void => {
     const nowMs = performance.now()
-    pool.write(lane.output, lane.expect(undefined, nowMs), Date.now(), nowMs)
+    pool.write(connection.output, connection.expect(undefined, nowMs), Date.now(), nowMs)
   }
   const figures = await measurePhase({ latencies: new LatencyLog() }, (meter, done) => {
-    const onResponse = (_: undefined, lane: Lane<undefined>): void => {
-      const { header, sinceMs, readMs } = lane
+    const onResponse = (_: undefined, connection: LoadConnection<undefined>): void => {
+      const { header, sinceMs, readMs } = connection
       if (header.code === ResponseCode.SUCCESS) {
-        if (!served.has(lane)) lastFirstMs = readMs
-        served.add(lane)
+        if (!served.has(connection)) lastFirstMs = readMs
+        served.add(connection)
         meter.record(1, 0, sinceMs, readMs)
       } else meter.refuse(header.code, header.remark, readMs)
       if (served.size === request.connections && readMs >= startMs + durationMs) done.resolve()
-      else send(lane)
+      else send(connection)
     }
     const driver: ConnectionDriver<undefined> = {
       readsBodies: false,
@@ -60,13 +60,13 @@ async function storm(request: StormRequest, pool: SendPool, durationMs: number):
       onFailure: done.reject,
     }
     const connect = async (): Promise<void> => {
-      const lane = (await Lane.open([[request.broker, 1]], driver))[0]!
-      send(lane)
-      lane.flush()
+      const connection = (await LoadConnection.open([[request.broker, 1]], driver))[0]!
+      send(connection)
+      connection.flush()
     }
     Promise.all(Array.from({ length: request.connections }, connect)).catch(done.reject)
   })
-  for (const lane of served) lane.close()
+  for (const connection of served) connection.close()
   return {
     ratePerSecond: (figures.messageCount * 1000) / figures.elapsedMs,
     lastFirstUs: (lastFirstMs - startMs) * 1000,
