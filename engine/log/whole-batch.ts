@@ -12,7 +12,7 @@ import type { QueueTail } from './queue-tail.ts'
  * @param source the batch. This function adds the flags and properties that mark it as one
  */
 export function appendWholeBatch(
-  log: CommitLog,
+  log: Pick<CommitLog, 'append'>,
   source: RecordSource,
   tail: QueueTail,
   messageCount: number,

@@ -2,6 +2,7 @@
 
 import type { Logger } from '../../engine/base/logger.ts'
 import { countedNameOf } from '../../engine/format/light-names.ts'
+import { type OnExpiring, TopicExpiry } from '../../workers/retention/topic-expiry.ts'
 import type { ThreadedStore } from '../../workers/store/threaded-store.ts'
 import type { HealthCheck, LimitedPort } from '../protocol/health.ts'
 import { RequestScanner } from '../protocol/scanner/request-scanner.ts'
@@ -176,19 +177,11 @@ export function openContext(
     logger,
   })
   const tables = { topics, groups, offsets, groupTopics, filters, access, limits, deletions }
-  const retention = new Retention({ ...tables, config, store, clients, durability, stats, logger })
+  const services = { config, store, clients, durability, stats, logger }
+  const openExpiry = (onExpiring: OnExpiring) => new TopicExpiry(store, onExpiring)
+  const retention = new Retention({ ...tables, ...services, openExpiry })
   const writing = { decisions, durability, newTopics, sharing, writer }
   const checks = { guard, slaveAccess: new SlaveAccess({ config, guard }), scanner, frameGuard }
-  return {
-    ...surroundings,
-    ...tables,
-    ...writing,
-    ...checks,
-    config,
-    nameServers,
-    clients,
-    conflicts,
-    stats,
-    retention,
-  }
+  const others = { nameServers, conflicts, retention }
+  return { ...surroundings, ...tables, ...services, ...writing, ...checks, ...others }
 }

@@ -62,6 +62,7 @@ import { removeRetries } from './pop/retry-removal.ts'
 import { openPulls } from './pull/open-pulls.ts'
 import { RoleAdvice } from './pull/reader-advice.ts'
 import { queryRoutes } from './query/query-routes.ts'
+import { queueUnitRoutes } from './query/queue-unit-query.ts'
 import type { MasterAddresses } from './registration/registration-requests.ts'
 import { replyRoutes } from './reply/reply-routes.ts'
 import { resetRoutes } from './reset/reset-routes.ts'
@@ -256,6 +257,7 @@ export class BrokerParts implements Closable {
       pulls,
       revokedClients(context),
       { routes: queryRoutes({ ...context, positions }) },
+      { routes: queueUnitRoutes(context) },
       { routes: offsetRoutes({ ...context, positions }) },
       // At a promotion, it looks at the deletions as they were adopted.
       new ReplicatedOffsets(context),

@@ -1,9 +1,8 @@
 /** The messages that wait in the broker's own queues: for retention, and for later programs. */
 import { describeError } from '../../engine/base/errors.ts'
 import { storeDisk } from '../../engine/file/store-writes.ts'
-import type { ReadableQueue } from '../../engine/queue/readable-queue.ts'
 import { declareNeeded, type NeededFrom } from '../../engine/store/needed-records.ts'
-import type { Holder, SegmentRange } from '../../workers/retention/holds.ts'
+import type { Holder, QueueKey, SegmentRange } from '../../workers/store/store.ts'
 import { SCHEDULE_TOPIC, TIMER_TOPIC, TRANSACTION_HALF_TOPIC } from '../protocol/system-topics.ts'
 import { whenAllFlushed } from './base/durability.ts'
 import type { BrokerContext } from './broker-context.ts'
@@ -28,7 +27,7 @@ export class WaitingMessagesHold implements Holder {
   readonly #context: Pick<BrokerContext, 'store' | 'offsets' | 'config'>
   readonly #delays: DelayTables
   /** Look-ups, on the disk or in a tier, of where the queues cross `#endOffset`. */
-  readonly #lookUps = new Map<ReadableQueue, { result?: PromiseSettledResult<number> }>()
+  readonly #lookUps = new Map<QueueKey, { result?: PromiseSettledResult<number> }>()
   #endOffset = -1
 
   constructor(context: Pick<BrokerContext, 'store' | 'offsets' | 'config'>, delays: DelayTables) {
@@ -42,9 +41,9 @@ export class WaitingMessagesHold implements Holder {
     try {
       for (const [topic, queueId, offset] of this.#progress()) {
         if (offset >= store.maxQueueOffset(topic, queueId)) continue
-        const end = this.#endOf(store.readableQueue(topic, queueId), endOffset)
+        const end = this.#endOf(store.tail(topic, queueId), endOffset)
         if (end === undefined) return true
-        if (Math.max(offset, store.minQueueOffset(topic, queueId)) >= end) continue
+        if (Math.max(offset, store.reads.minOffsetSync(topic, queueId)) >= end) continue
         return `${UNTIL[topic]}: wait for that, or set keepUnconsumedMessages=false`
       }
       return false
@@ -64,7 +63,7 @@ export class WaitingMessagesHold implements Holder {
   }
 
   /** Undefined while the disk or a tier is read. @throws why that has failed */
-  #endOf(queue: ReadableQueue, endOffset: number): number | undefined {
+  #endOf(queue: QueueKey, endOffset: number): number | undefined {
     if (endOffset !== this.#endOffset) this.#lookUps.clear()
     this.#endOffset = endOffset
     const { reads, retention } = this.#context.store

@@ -1,11 +1,33 @@
 /** Turns times into queue offsets and back, in the local files and in history alike. */
 import { nodeFileSystem } from '../../engine/file/node-file-system.ts'
+import type { StoreLayout } from '../../engine/file/store-layout.ts'
+import type { QueueKey } from '../../engine/queue/built-counts.ts'
 import { storeTimestampOf, type TimeBoundary } from '../../engine/queue/queue-time-search.ts'
 import type { ReadableQueue } from '../../engine/queue/readable-queue.ts'
-import type { ThreadedStore } from '../store/threaded-store.ts'
+import { timestampIn } from '../../engine/queue/record-time.ts'
+import { GetStatus } from '../../engine/read/get-status.ts'
 import { lookUpInMemory } from './memory-look-up.ts'
-import type { BuiltTimeQuery } from './query-pool.ts'
-import { type NowOrLater } from './store-reader.ts'
+import type { BuiltTimeQuery, QueryPool } from './query-pool.ts'
+import type { NowOrLater, QueueRequest, StoreReader } from './store-reader.ts'
+
+/** The parts of a threaded store that these functions use. */
+interface TimedStore {
+  readonly layout: StoreLayout
+  readonly log: { readonly segments: { readonly segmentBytes: number } }
+  readonly reads: StoreReader
+  readonly queries: QueryPool
+  readonly light:
+    | {
+        storeTimeAt(name: string, offset: number): Promise<number>
+        offsetAt(name: string, timestampMs: number): Promise<number>
+      }
+    | undefined
+  readonly tier:
+    | { storeTimeOf(queue: QueueKey, queueOffset: number): Promise<number | undefined> }
+    | undefined
+  readableQueue(topic: string, queueId: number): ReadableQueue
+  maxQueueOffset(topic: string, queueId: number): number
+}
 
 export interface OffsetQuery {
   /** Range of queue offsets, without the end. */
@@ -15,9 +37,46 @@ export interface OffsetQuery {
   readonly boundary: TimeBoundary
 }
 
+/** Searches all readable messages of a queue of any kind. */
+export async function offsetAtTime(
+  store: TimedStore,
+  { topic, queueId }: QueueKey,
+  timestampMs: number,
+  boundary: TimeBoundary,
+): Promise<number> {
+  if (store.reads.isLight(topic)) {
+    if (boundary === 'lower') return store.light!.offsetAt(topic, timestampMs)
+    return Math.max(0, (await store.light!.offsetAt(topic, timestampMs + 1)) - 1)
+  }
+  return offsetByTime(store, store.readableQueue(topic, queueId), {
+    minOffset: await store.reads.readMinOffset(topic, queueId),
+    endOffset: store.maxQueueOffset(topic, queueId),
+    timestampMs,
+    boundary,
+  })
+}
+
+/** For a queue of any kind. The first message that is not hidden stands in for a hidden one. */
+export async function storeTimeOf(
+  store: TimedStore,
+  { topic, queueId }: QueueKey,
+  queueOffset: number,
+): Promise<number | undefined> {
+  const { reads, tier } = store
+  if (reads.isLight(topic)) return (await store.light!.storeTimeAt(topic, queueOffset)) || undefined
+  const queue = store.readableQueue(topic, queueId)
+  const shownOffset = Math.max(queueOffset, reads.expiry?.minOffsetOf(queue) ?? 0)
+  if (tier !== undefined && reads.isInHistory(queue, shownOffset)) {
+    return tier.storeTimeOf(queue, shownOffset)
+  }
+  const request: QueueRequest = { queueOffset, messageCountMax: 1, skipsHidden: true }
+  const found = await reads.copyQueue(topic, queueId, request)
+  return found.status === GetStatus.FOUND ? timestampIn(found.records, 0) : undefined
+}
+
 /** See `searchQueueByTime`. */
 export async function offsetByTime(
-  store: ThreadedStore,
+  store: TimedStore,
   queue: ReadableQueue,
   query: OffsetQuery,
 ): Promise<number> {
@@ -36,7 +95,7 @@ export async function offsetByTime(
  * @returns 0 when there is no such message
  */
 export function storeTimeAt(
-  store: ThreadedStore,
+  store: TimedStore,
   queue: ReadableQueue,
   queueOffset: number,
 ): NowOrLater<number> {
@@ -58,7 +117,7 @@ export function storeTimeAt(
 }
 
 async function search(
-  store: ThreadedStore,
+  store: TimedStore,
   queue: ReadableQueue,
   query: OffsetQuery,
 ): Promise<number> {

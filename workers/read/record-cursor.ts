@@ -43,6 +43,11 @@ export interface CursorOwner {
   readonly following?: () => Iterable<RecordPlace>
 }
 
+type CursorReader = Pick<
+  StoreReader,
+  'corruptCount' | 'retryPolicy' | 'run' | 'spanIn' | 'spanInMemory' | 'startOffset'
+>
+
 /** Whether the files or the system caused an error, and not a mistake of the program. */
 export function isFailedRead(error: unknown): boolean {
   return error instanceof StoreError || isTransient(error)
@@ -54,7 +59,7 @@ export class RecordCursor {
   bytes: Buffer = Buffer.alloc(0)
   /** What is wrong with the last record that was corrupt. */
   flaw = ''
-  readonly #reader: StoreReader
+  readonly #reader: CursorReader
   readonly #owner: CursorOwner
   /**
    * Copies of the records that were waited for, by physical offset. The owner resumes in a later
@@ -63,7 +68,7 @@ export class RecordCursor {
   readonly #loaded = new Map<number, Buffer>()
   #isWaiting = false
 
-  constructor(reader: StoreReader, owner: CursorOwner) {
+  constructor(reader: CursorReader, owner: CursorOwner) {
     this.#reader = reader
     this.#owner = owner
   }

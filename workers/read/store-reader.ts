@@ -18,6 +18,7 @@ import { canMap } from '../../engine/file/disk-abilities.ts'
 import type { FileSystem } from '../../engine/file/file-system.ts'
 import { isLightName } from '../../engine/format/light-names.ts'
 import { createRecordView, RecordVerdict, readRecord } from '../../engine/format/record-decoder.ts'
+import type { QueueKey } from '../../engine/queue/built-counts.ts'
 import type { ReadableQueue } from '../../engine/queue/readable-queue.ts'
 import { timestampIn } from '../../engine/queue/record-time.ts'
 import type { AnswerLimits } from '../../engine/read/answer-limits.ts'
@@ -92,6 +93,8 @@ export interface QueueRequest extends GetRequest {
 
 /** @internal See `light-queues.ts`. */
 export interface LightSource {
+  readonly isReady: boolean
+  assertReady(): void
   minOffset(name: string): number
   /** The units from an offset on; undefined when they are missing. */
   list(name: string, from: number, countMax: number, missing: Missing): ListedQueue | undefined
@@ -158,27 +161,55 @@ export class StoreReader {
    * Offset of the oldest message of a queue that can be read. After retention has moved the log's
    * start, it searches the queue's files, and blocks if they are on the disk.
    */
-  minQueueOffset(topic: string, queueId: number): number {
+  minOffsetSync(topic: string, queueId: number): number {
     if (this.isLight(topic)) return this.light!.minOffset(topic)
     const queue = this.#store.readableQueue(topic, queueId)
     return Math.max(this.#resident.minQueueOffset(queue), this.expiry?.minOffsetOf(queue) ?? 0)
   }
 
-  /** Like {@link minQueueOffset}, but leaves the wait to the loader. */
+  /** Like {@link minOffsetSync}, but leaves the wait to the loader. */
   async readMinOffset(topic: string, queueId: number): Promise<number> {
-    if (!this.isLight(topic)) await this.findMinOffset(this.#store.readableQueue(topic, queueId))
-    return this.minQueueOffset(topic, queueId)
+    if (!this.isLight(topic)) await this.loadMinOffset(topic, queueId)
+    return this.minOffsetSync(topic, queueId)
   }
 
-  /** Like {@link minQueueOffset}, but repeats its last result while the loader is at work. */
-  recentMinOffset(topic: string, queueId: number): number {
-    if (this.isLight(topic)) return this.minQueueOffset(topic, queueId)
+  /** Blocks only at the first call: later ones repeat the last result while the loader works. */
+  recentMinOffsetSync(topic: string, queueId: number): number {
+    if (this.isLight(topic)) return this.minOffsetSync(topic, queueId)
     const queue = this.#store.readableQueue(topic, queueId)
     const last = this.#recentMinOffsets.get(queue)
     if (last !== undefined && this.findMinOffset(queue) instanceof Promise) return last
-    const offset = this.minQueueOffset(topic, queueId)
+    const offset = this.minOffsetSync(topic, queueId)
     if (offset !== last) this.#recentMinOffsets.set(queue, offset)
     return offset
+  }
+
+  /** Offset of a queue's oldest message on the local disk, even if {@link expiry} hides it. */
+  localMinOffsetSync(topic: string, queueId: number): number {
+    if (this.isLight(topic)) return this.minOffsetSync(topic, queueId)
+    return this.localQueueOffset(this.#store.readableQueue(topic, queueId))
+  }
+
+  /** Afterwards {@link minOffsetSync} reads no file, until the log's start moves. */
+  loadMinOffset(topic: string, queueId: number): NowOrLater<unknown> {
+    if (this.isLight(topic)) return undefined
+    return this.findMinOffset(this.#store.readableQueue(topic, queueId))
+  }
+
+  /** Whether only the tier has a message. */
+  isInTierSync(topic: string, queueId: number, queueOffset: number): boolean {
+    if (this.history === undefined) return false
+    return this.isInHistory(this.#store.readableQueue(topic, queueId), queueOffset)
+  }
+
+  /** False for light queues while they are rebuilt: reads then wait, and their ranges throw. */
+  isReady(topic: string): boolean {
+    return !this.isLight(topic) || this.light!.isReady
+  }
+
+  /** @throws {StoreError} unless {@link isReady}: `STORE_NOT_READY`, or why the rebuild failed */
+  assertReady(topic: string): void {
+    if (this.isLight(topic)) this.light!.assertReady()
   }
 
   isLight(topic: string): boolean {
@@ -213,14 +244,17 @@ export class StoreReader {
   }
 
   /** Tells each queue's first message from the start of a segment on. */
-  offsetsAt(startOffset: number): NowOrLater<(queue: ReadableQueue) => NowOrLater<number>> {
+  offsetsAt(startOffset: number): NowOrLater<(queue: QueueKey) => NowOrLater<number>> {
     const { history } = this
     if (history !== undefined && startOffset < this.unitsOffset)
       return history.offsetsAt(startOffset)
-    return (queue) => this.#search((files) => queue.searchIn(files, startOffset) ?? 0)
+    return ({ topic, queueId }) => {
+      const queue = this.#store.readableQueue(topic, queueId)
+      return this.#search((files) => queue.searchIn(files, startOffset) ?? 0)
+    }
   }
 
-  /** Afterwards {@link minQueueOffset} reads no file, until the log's start moves. */
+  /** See {@link loadMinOffset}. */
   findMinOffset(queue: ReadableQueue): NowOrLater<unknown> {
     if (queue.knowsMinOffset(this.unitsOffset)) return undefined
     const running = this.#minSearches.get(queue)

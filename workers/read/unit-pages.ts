@@ -10,26 +10,34 @@ import { BatchUnits } from '../../engine/read/batch-units.ts'
 import { BuiltUnits } from '../../engine/read/built-units.ts'
 import type { HistoryUnits } from '../../engine/read/history-units.ts'
 import type { Missing } from '../../engine/read/log-span.ts'
-import type { ThreadedStore } from '../store/threaded-store.ts'
+import type { StoreReader } from './store-reader.ts'
+
+interface BuiltStore {
+  readonly reads: StoreReader
+  readonly reputOffset: number
+}
 
 const PAGE_UNITS = 256
 
 /** Consecutive units of a plain queue. */
 export class UnitPage {
-  readonly #store: Pick<ThreadedStore, 'reads'>
+  readonly #store: BuiltStore
+  readonly #queue: () => ConsumeQueue
   readonly #units: BuiltUnits
   /** Stands in for the built units. */
   #history: HistoryUnits | undefined
   #firstOffset = 0
   #count = 0
 
-  constructor(store: Pick<ThreadedStore, 'reputOffset' | 'reads'>) {
+  constructor(store: BuiltStore, queue: () => ConsumeQueue) {
+    this.#queue = queue
     this.#store = store
     this.#units = new BuiltUnits(PAGE_UNITS, () => store.reputOffset)
   }
 
   /** Replaces the page, as a part of a read's step. It is empty if the first unit is not built. */
-  fill(queue: ConsumeQueue, queueOffset: number, missing: Missing): void {
+  fill(queueOffset: number, missing: Missing): void {
+    const queue = this.#queue()
     this.#firstOffset = queueOffset
     // The read may throw.
     this.#count = 0
@@ -65,7 +73,7 @@ export interface QueueUnit extends ConsumeQueueUnit {
  * before that.
  */
 export async function readUnits(
-  store: ThreadedStore,
+  store: BuiltStore,
   queue: ReadableQueue,
   fromOffset: number,
   endOffset: number,
@@ -86,18 +94,18 @@ export async function readUnits(
 /** Adds the units of a page, unless it is missing. @returns the queue offset after them */
 type Pages = (queueOffset: number, units: QueueUnit[], missing: Missing) => number
 
-function plainPages(store: ThreadedStore, queue: ConsumeQueue): Pages {
-  const page = new UnitPage(store)
+function plainPages(store: BuiltStore, queue: ConsumeQueue): Pages {
+  const page = new UnitPage(store, () => queue)
   const unit = createConsumeQueueUnit()
   return (first, units, missing) => {
-    page.fill(queue, first, missing)
+    page.fill(first, missing)
     let queueOffset = first
     for (; page.get(queueOffset, unit); queueOffset += 1) units.push({ ...unit, queueOffset })
     return queueOffset
   }
 }
 
-function batchPages(store: ThreadedStore, queue: BatchQueue): Pages {
+function batchPages(store: BuiltStore, queue: BatchQueue): Pages {
   const reader = store.reads
   const built = new BatchUnits(PAGE_UNITS, () => store.reputOffset)
   const read = (first: number, missing: Missing) => {

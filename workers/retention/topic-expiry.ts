@@ -9,6 +9,8 @@
  * for one; {@link TopicExpiry.sweep} does the same for queues that nobody
  * reads. Nothing is saved: it all follows from the log and the clock.
  */
+
+import type { QueueKey } from '../../engine/queue/built-counts.ts'
 import type { ReadableQueue } from '../../engine/queue/readable-queue.ts'
 import { timestampIn } from '../../engine/queue/record-time.ts'
 import type { QueueRecords } from '../../engine/read/queue-records.ts'
@@ -43,7 +45,7 @@ interface ExpiringTopic {
 }
 
 /** Called when the minimum offset of a queue is about to move from one offset to another. */
-export type OnExpiring = (queue: ReadableQueue, fromOffset: number, toOffset: number) => void
+export type OnExpiring = (queue: QueueKey, fromOffset: number, toOffset: number) => void
 
 export class TopicExpiry implements QueueExpiry {
   /** Grows whenever messages expire. */
@@ -122,8 +124,12 @@ export class TopicExpiry implements QueueExpiry {
   }
 
   /** The first message from an offset on that was stored at or after a time, or the queue's end. */
-  async firstFrom(queue: ReadableQueue, fromOffset: number, timestampMs: number): Promise<number> {
-    const { topic, queueId } = queue
+  async firstFrom(
+    { topic, queueId }: QueueKey,
+    fromOffset: number,
+    timestampMs: number,
+  ): Promise<number> {
+    const queue = this.#store.readableQueue(topic, queueId)
     const maxOffset = this.#store.maxQueueOffset(topic, queueId)
     for (let minOffset = fromOffset, count = FIRST_RANGE_COUNT; ; count *= RANGE_GROWTH) {
       const endOffset = Math.min(maxOffset, minOffset + count)

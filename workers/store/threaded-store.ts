@@ -1,6 +1,6 @@
 /**
- * A store with its threads, as the broker uses it. Appends and reads run on the event loop; flush,
- * reput and housekeeping each have their own thread.
+ * A store with its threads. Appends and reads run on the event loop; flush, reput and housekeeping
+ * each have their own thread. `store.ts` declares the part that the broker's capabilities use.
  */
 
 import { describeError, StoreError } from '../../engine/base/errors.ts'
@@ -9,12 +9,17 @@ import type { Logger } from '../../engine/base/logger.ts'
 import { clearImmediate, setImmediate } from '../../engine/base/real-timers.ts'
 import type { TimeHistogram } from '../../engine/base/time-histogram.ts'
 import type { ColdRange } from '../../engine/file/cold-range.ts'
+import { listTopics } from '../../engine/file/folder-entries.ts'
 import type { RecordSource } from '../../engine/format/record-encoder.ts'
 import type { AppendOutcome } from '../../engine/log/append-outcome.ts'
 import type { CommitLog } from '../../engine/log/commit-log.ts'
 import type { UrgencyListener } from '../../engine/log/commit-log-listener.ts'
 import { WRITE_BACK_BYTES } from '../../engine/log/log-flusher.ts'
 import type { QueueTail } from '../../engine/log/queue-tail.ts'
+import type { QueueKey } from '../../engine/queue/built-counts.ts'
+import { listConsumeQueues } from '../../engine/queue/consume-queue-store.ts'
+import type { TimeBoundary } from '../../engine/queue/queue-time-search.ts'
+import { queuesPlace } from '../../engine/queue/queues-place.ts'
 import type { ReadableQueue } from '../../engine/queue/readable-queue.ts'
 import type { GetResult } from '../../engine/read/get-result.ts'
 import { type GetRequest, type MessageReader } from '../../engine/read/message-reader.ts'
@@ -34,7 +39,9 @@ import { TopicDeletions } from '../jobs/topic-deletions.ts'
 import type { FileRanges } from '../read/load-plan.ts'
 import { loader, type OnLingering } from '../read/loader.ts'
 import { QueryPool } from '../read/query-pool.ts'
+import { offsetAtTime, storeTimeOf } from '../read/queue-times.ts'
 import { type ReadResult, StoreReader } from '../read/store-reader.ts'
+import { UnitPage } from '../read/unit-pages.ts'
 import { type BackgroundScrub, startScrub } from '../recovery/background-scrub.ts'
 import { Holds } from '../retention/holds.ts'
 import { RetentionLoop } from '../retention/retention-loop.ts'
@@ -352,7 +359,7 @@ export class ThreadedStore extends Lifecycle {
 
   /** Offset of the oldest message that can be read. */
   minQueueOffset(topic: string, queueId: number): number {
-    return this.reads.minQueueOffset(topic, queueId)
+    return this.reads.minOffsetSync(topic, queueId)
   }
 
   /** Queue offset of the next message. */
@@ -364,6 +371,32 @@ export class ThreadedStore extends Lifecycle {
   /** @internal See {@link MessageStore.usedQueueIds}. */
   usedQueueIds(topic: string, firstId: number): number[] {
     return this.isLight(topic) ? [] : this.#store.usedQueueIds(topic, firstId)
+  }
+
+  /** @internal */
+  storeTimeOf(queue: QueueKey, queueOffset: number): Promise<number | undefined> {
+    return storeTimeOf(this, queue, queueOffset)
+  }
+
+  /** @internal */
+  offsetAtTime(queue: QueueKey, timestampMs: number, boundary: TimeBoundary): Promise<number> {
+    return offsetAtTime(this, queue, timestampMs, boundary)
+  }
+
+  /** @internal */
+  unitPage(topic: string, queueId: number): UnitPage {
+    return new UnitPage(this, () => this.queue(topic, queueId))
+  }
+
+  /** @internal */
+  storedTopicsSync(): string[] {
+    const roots = [this.layout.consumeQueue, this.layout.batchConsumeQueue]
+    return [...new Set(roots.flatMap((root) => listTopics(this.#store.files, root)))]
+  }
+
+  /** @internal The files of a queue that is in use may not be built yet. */
+  storedQueuesSync(): QueueKey[] {
+    return [...this.tails, ...listConsumeQueues(this.#store.files, queuesPlace(this))]
   }
 
   /**
@@ -385,6 +418,14 @@ export class ThreadedStore extends Lifecycle {
     // In a topic that stores batches as one record, only the built units tell which messages a
     // record contains.
     if (!this.building.isLimited && !this.keepsBatches(tail.topic)) tail.follow()
+  }
+
+  /** @internal Like {@link follow}, for a queue of any kind. */
+  followQueue(topic: string, queueId: number): QueueTail | undefined {
+    if (this.isLight(topic)) return undefined
+    const tail = this.tail(topic, queueId)
+    this.follow(tail)
+    return tail
   }
 
   /** Loads ranges from the disk into memory without blocking the event loop. */

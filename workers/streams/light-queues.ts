@@ -199,7 +199,7 @@ export class LightQueues implements LightSource {
    * The end that a light queue had when the log ended at a physical offset, or its minimum offset
    * if that is larger. It may wait for the disk. @throws as {@link idOf}
    */
-  endAt(name: string, physicalOffset: number): number {
+  endAtSync(name: string, physicalOffset: number): number {
     const { streams } = this
     const id = this.idOf(name)
     let [low, high] = [streams.minOffset(id), streams.nextOffset(id)]

@@ -1,6 +1,5 @@
 import type { RecordSource } from '../../../engine/format/record-encoder.ts'
-import { AppendOutcome } from '../../../engine/log/append-outcome.ts'
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import { AppendOutcome, type Store } from '../../../workers/store/store.ts'
 import { DeliveryScheduler, type DeliverySource } from '../base/delivery-scheduler.ts'
 import type { EscapeBridge } from './escape-bridge.ts'
 import { escapedMessage } from './escaped-message.ts'
@@ -14,7 +13,7 @@ export class EscapeScheduler extends DeliveryScheduler {
   readonly #sending = new Map<DeliverySource, Promise<void>>()
   #isOver = false
 
-  constructor(store: ThreadedStore, bridge: EscapeBridge) {
+  constructor(store: Store, bridge: EscapeBridge) {
     super(store)
     this.#bridge = bridge
   }

@@ -1,5 +1,6 @@
 /** EXCHANGE_BROKER_HA_INFO (906): AdminBrokerProcessor.exchangeBrokerHaInfo. */
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+
+import type { Store } from '../../../workers/store/store.ts'
 import { ExchangeHaInfoHeader } from '../../protocol/exchange-ha-info.ts'
 import { decodeHeader, encodeHeaderFields } from '../../protocol/header-table.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
@@ -11,7 +12,7 @@ import { type MasterAddresses, replicaAddress } from '../registration/registrati
 
 export interface HaInfoParts {
   readonly config: BrokerConfig
-  readonly store: ThreadedStore
+  readonly store: Store
   /** `host:port` under which clients reach the broker. */
   readonly address: string
 }

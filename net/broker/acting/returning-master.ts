@@ -10,7 +10,7 @@ import { readWholeFile } from '../../../engine/file/file-system.ts'
 import type { StoreLayout } from '../../../engine/file/store-layout.ts'
 import { storeDisk } from '../../../engine/file/store-writes.ts'
 import { readTimerCheck } from '../../../engine/format/timer-format.ts'
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import type { Store } from '../../../workers/store/store.ts'
 import { ConsumerOffsetTable } from '../../protocol/consumer-offset.ts'
 import { DelayOffsetTable } from '../../protocol/delay-offset.ts'
 import { decodeBody } from '../../protocol/json-shape.ts'
@@ -31,7 +31,7 @@ export interface ReturningMasterParts {
   readonly config: BrokerConfig
   readonly client: RemotingClient
   readonly nameServers: ServerList
-  readonly store: ThreadedStore
+  readonly store: Store
   readonly logger: Logger
 }
 

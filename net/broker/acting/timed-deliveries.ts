@@ -1,10 +1,13 @@
 /** Delivers the messages of {@link WaitingTimers} to other masters when they are due. */
 import type { Logger } from '../../../engine/base/logger.ts'
 import { clearTimeout, setTimeout } from '../../../engine/base/real-timers.ts'
-import { AppendOutcome } from '../../../engine/log/append-outcome.ts'
 import { createDueMessage, type DueMessage } from '../../../engine/timer/due-heap.ts'
-import { RecordCursor, RecordStep } from '../../../workers/read/record-cursor.ts'
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import {
+  AppendOutcome,
+  RecordCursor,
+  RecordStep,
+  type Store,
+} from '../../../workers/store/store.ts'
 import type { Capability } from '../base/capability.ts'
 import { DeliverOutcome, type DeliverySource } from '../base/delivery-scheduler.ts'
 import {
@@ -24,7 +27,7 @@ const TIMER_MS_MAX = 500
 const RETRY_MS = 500
 
 export interface TimedDeliveriesParts extends DeliveryContext {
-  readonly store: ThreadedStore
+  readonly store: Store
   readonly waiting: WaitingTimers
   readonly scheduler: EscapeScheduler
   readonly logger: Logger

@@ -6,8 +6,7 @@ import type { Logger } from '../../../engine/base/logger.ts'
 import { clearTimeout, setTimeout } from '../../../engine/base/real-timers.ts'
 import { PropertyName } from '../../../engine/format/message-const.ts'
 import { decodeProperties } from '../../../engine/format/properties-codec.ts'
-import { AppendOutcome } from '../../../engine/log/append-outcome.ts'
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import { AppendOutcome, type Store } from '../../../workers/store/store.ts'
 import { TRANSACTION_HALF_TOPIC, TRANSACTION_OP_TOPIC } from '../../protocol/system-topics.ts'
 import type { Capability } from '../base/capability.ts'
 import { DeliverOutcome, type DeliverySource } from '../base/delivery-scheduler.ts'
@@ -23,7 +22,7 @@ const RETRY_MS = 500
 const TOPIC_BYTES = Buffer.from(TRANSACTION_HALF_TOPIC)
 
 export interface UndecidedHalvesParts {
-  readonly store: ThreadedStore
+  readonly store: Store
   readonly offsets: ConsumerOffsets
   readonly scheduler: EscapeScheduler
   readonly logger: Logger

@@ -10,7 +10,7 @@ import { nextTurn, sleep } from '../../../engine/base/real-timers.ts'
 import { SECOND_MS } from '../../../engine/base/units.ts'
 import { type TimerCheck } from '../../../engine/format/timer-format.ts'
 import { createDueMessage, DueHeap, type DueMessage } from '../../../engine/timer/due-heap.ts'
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import type { Store } from '../../../workers/store/store.ts'
 import { TIMER_TOPIC } from '../../protocol/system-topics.ts'
 import { InternalQueue, QueueStep } from '../base/internal-queue.ts'
 import {
@@ -31,7 +31,7 @@ interface Newer {
 }
 
 export class WaitingTimers {
-  readonly #store: ThreadedStore
+  readonly #store: Store
   readonly #log: LimitedLogger
   readonly #queue: InternalQueue
   readonly #record = new TimedRecord()
@@ -52,14 +52,14 @@ export class WaitingTimers {
   #reading: Promise<void> | undefined
   #isClosed = false
 
-  constructor(store: ThreadedStore, logger: Logger) {
+  constructor(store: Store, logger: Logger) {
     this.#store = store
     this.#log = new LimitedLogger(logger)
     this.#saved = readDeliveredElsewhere(store.layout.work)
     this.#fromMs = this.#saved?.fromMs
     this.#nextSlotMs = this.#saved?.untilMs ?? 0
     this.#doneOffset = this.#saved?.queueOffset ?? 0
-    const offset = Math.max(0, store.minQueueOffset(TIMER_TOPIC, 0))
+    const offset = Math.max(0, store.reads.minOffsetSync(TIMER_TOPIC, 0))
     this.#queue = new InternalQueue(
       { name: 'the timer topic', topic: TIMER_TOPIC, queueId: 0, offset },
       {

@@ -3,7 +3,7 @@
 import { describeError } from '../../../engine/base/errors.ts'
 import { performance } from '../../../engine/base/real-timers.ts'
 import { AGENA_VERSION } from '../../../engine/base/version.ts'
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import type { Store } from '../../../workers/store/store.ts'
 import { writeHealth } from '../../metrics/health-rows.ts'
 import type { SnapshotWriter } from '../../metrics/snapshot-writer.ts'
 import {
@@ -37,7 +37,7 @@ export type ShardPlace = Pick<BrokerConfig, 'brokerName' | 'listenPort'>
 export interface HealthParts {
   readonly config: Pick<BrokerConfig, 'brokerName' | 'brokerPermission' | 'totalReplicas'>
   readonly tls: Pick<OpenTls, 'expiry'>
-  readonly store: ThreadedStore
+  readonly store: Store
   readonly isLeading: () => boolean
   /** The checks of registration and capabilities. */
   readonly otherChecks: () => readonly HealthCheck[]
@@ -104,7 +104,7 @@ export class BrokerHealth implements Capability {
 }
 
 /** It has the code of the error with which the log rejects appends. */
-function storeFailure({ isBuilding, isFlushing, log }: ThreadedStore): HealthCheck | undefined {
+function storeFailure({ isBuilding, isFlushing, log }: Store): HealthCheck | undefined {
   const { obstacle, refusal } = log
   if (!isFlushing || !isBuilding) {
     const work = isFlushing ? 'building consume queues' : 'flushing'
@@ -119,7 +119,7 @@ function storeFailure({ isBuilding, isFlushing, log }: ThreadedStore): HealthChe
 
 /** A send that has timed out may show it already. With an asynchronous flush, sends continue. */
 function flushFailure(
-  { obstacle, config }: ThreadedStore,
+  { obstacle, config }: Store,
   others: readonly HealthCheck[],
 ): HealthCheck | undefined {
   if (obstacle === undefined || others.some(({ code }) => code === 'FLUSH_STALLED'))
@@ -129,7 +129,7 @@ function flushFailure(
 }
 
 /** Sends are acknowledged meanwhile, so the broker stays ready. */
-function pauseFailure(store: ThreadedStore): HealthCheck | undefined {
+function pauseFailure(store: Store): HealthCheck | undefined {
   const pause = store.progress.pause
   if (pause === undefined) return undefined
   return failing('store', 'QUEUES_PAUSED', `cannot deliver new messages: ${describeError(pause)}`)
@@ -143,14 +143,14 @@ function readChecks({ brokerPermission }: HealthParts['config']): HealthCheck[] 
 }
 
 /** Only a failing one. The other queues work, so the broker stays ready. */
-function recordChecks({ corruptAtMs }: ThreadedStore): HealthCheck[] {
+function recordChecks({ corruptAtMs }: Store): HealthCheck[] {
   if (performance.now() - corruptAtMs > BLOCKED_MS) return []
   const text = 'cannot read a queue beyond a corrupt record: see its log'
   return [failing('records', 'QUEUE_BLOCKED', text)]
 }
 
 /** The fullest disk. How full is too full, the store decides. */
-async function diskCheck({ layout }: ThreadedStore): Promise<HealthCheck> {
+async function diskCheck({ layout }: Store): Promise<HealthCheck> {
   const folders = [layout.root, ...layout.newLogFolders]
   const disks = (await Promise.all(folders.map(diskUsage))).filter((disk) => disk !== undefined)
   const [fullest] = disks.sort((left, right) => right.usedRatio - left.usedRatio)

@@ -2,7 +2,8 @@
  * Deletions that admin tools ask for (AdminBrokerProcessor). The files are deleted after the
  * answer.
  */
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+
+import type { Store } from '../../../workers/store/store.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { createResponse } from '../../remoting/remoting-command.ts'
@@ -13,7 +14,7 @@ import type { TopicConfigs } from '../topics/topic-configs.ts'
 import { unknownTopics } from '../topics/unknown-topics.ts'
 
 export interface CleaningParts {
-  readonly store: ThreadedStore
+  readonly store: Store
   readonly topics: TopicConfigs
 }
 
@@ -34,7 +35,7 @@ function answered(act: () => void | Promise<void>): RequestHandler {
 }
 
 /** Deletes the queues of topics that do not exist any more. */
-async function deleteUnusedTopics(store: ThreadedStore, topics: TopicConfigs): Promise<void> {
+async function deleteUnusedTopics(store: Store, topics: TopicConfigs): Promise<void> {
   const unused = unknownTopics(store, topics)
   await Promise.all(unused.map((topic) => store.deleteTopic(topic))).catch(rethrowForResponse)
 }

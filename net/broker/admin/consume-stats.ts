@@ -1,5 +1,5 @@
 import { nextTurn, performance } from '../../../engine/base/real-timers.ts'
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import type { Store } from '../../../workers/store/store.ts'
 import { encodeBody, list, textMap } from '../../protocol/json-shape.ts'
 import {
   ConsumeStats,
@@ -30,7 +30,7 @@ export interface ConsumeStatsParts {
   readonly config: Pick<BrokerConfig, 'brokerName'>
   /** `host:port` under which the broker is registered. */
   readonly address: string
-  readonly store: ThreadedStore
+  readonly store: Store
   readonly topics: TopicConfigs
   readonly groups: SubscriptionGroups
   readonly offsets: ConsumerOffsets

@@ -1,5 +1,5 @@
 import { systemClock } from '../../../engine/base/real-timers.ts'
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import type { Store } from '../../../workers/store/store.ts'
 import type {
   QueryConsumeTimeSpanRequestHeader,
   QueueTimeSpan,
@@ -12,7 +12,7 @@ import { storeTimeOf } from './store-time.ts'
 
 export interface TimeSpanParts {
   readonly config: Pick<BrokerConfig, 'brokerName'>
-  readonly store: ThreadedStore
+  readonly store: Store
   readonly topics: TopicConfigs
   readonly offsets: ConsumerOffsets
 }

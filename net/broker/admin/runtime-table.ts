@@ -3,8 +3,7 @@
  * monitors read (AdminBrokerProcessor.prepareRuntimeInfo, StoreStatsService.getRuntimeInfo,
  * DefaultMessageStore.getRuntimeInfo).
  */
-import type { StoreLayout } from '../../../engine/file/store-layout.ts'
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import type { Store } from '../../../workers/store/store.ts'
 import { REMOTING_VERSION } from '../../remoting/remoting-command.ts'
 import { byteCountText, doubleText } from '../base/java-text.ts'
 import { type RuntimeRows, requestQueueRows } from '../base/runtime-rows.ts'
@@ -30,7 +29,7 @@ const END_TRANSACTION_CAPACITY = 100_000
 
 /** @param capabilityRows the rows of the capabilities, which win over the fixed ones here */
 export async function runtimeTable(
-  store: ThreadedStore,
+  store: Store,
   capabilityRows: RuntimeRows,
 ): Promise<Map<string, string>> {
   const rows = [
@@ -54,7 +53,7 @@ export async function runtimeTable(
   return new Map(rows.map(([key, value]) => [key, String(value)]))
 }
 
-async function storeRows(store: ThreadedStore): Promise<RuntimeRows> {
+async function storeRows(store: Store): Promise<RuntimeRows> {
   const { log, flushedOffset, reputOffset } = store
   const { writtenOffset } = log
   // A new slave begins here, and reads older messages in the tier.
@@ -73,7 +72,7 @@ async function storeRows(store: ThreadedStore): Promise<RuntimeRows> {
   ]
 }
 
-async function diskRows(layout: StoreLayout): Promise<RuntimeRows> {
+async function diskRows(layout: Store['layout']): Promise<RuntimeRows> {
   const [root, queues, ...logs] = await Promise.all(
     [layout.root, layout.consumeQueue, ...layout.logFolders].map(diskUsage),
   )

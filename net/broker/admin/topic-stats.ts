@@ -1,4 +1,4 @@
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import type { Store } from '../../../workers/store/store.ts'
 import type { TopicOffset, TopicStatsTable } from '../../protocol/topic-stats.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 import type { BrokerStats } from '../stats/broker-stats.ts'
@@ -7,7 +7,7 @@ import { storeTimeOf } from './store-time.ts'
 
 export interface TopicStatsParts {
   readonly config: Pick<BrokerConfig, 'brokerName'>
-  readonly store: ThreadedStore
+  readonly store: Store
   readonly topics: TopicConfigs
   readonly stats: BrokerStats
 }
@@ -29,20 +29,13 @@ export async function topicStats(
   const offsetTable: TopicStatsTable['offsetTable'] = []
   for (let queueId = 0; queueId < queueCount; queueId += 1) {
     const offset = await topicOffset(store, topic, queueId)
-    if (withHidden && !store.isLight(topic)) {
-      const queue = store.readableQueue(topic, queueId)
-      offset.minOffset = store.reads.localQueueOffset(queue)
-    }
+    if (withHidden) offset.minOffset = store.reads.localMinOffsetSync(topic, queueId)
     offsetTable.push([{ brokerName, queueId, topic }, offset])
   }
   return { offsetTable, topicPutTps: stats.topicPutTps(topic) }
 }
 
-async function topicOffset(
-  store: ThreadedStore,
-  topic: string,
-  queueId: number,
-): Promise<TopicOffset> {
+async function topicOffset(store: Store, topic: string, queueId: number): Promise<TopicOffset> {
   const minOffset = Math.max(0, await store.reads.readMinOffset(topic, queueId))
   const maxOffset = store.maxQueueOffset(topic, queueId)
   const lastUpdateTimestamp =

@@ -2,7 +2,8 @@
  * Allocates queues for clients that leave that to the broker, like Java's push consumers without
  * `clientRebalance` (QueryAssignmentProcessor).
  */
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+
+import type { Store } from '../../../workers/store/store.ts'
 import {
   MessageRequestMode,
   MessageRequestModeTable,
@@ -40,7 +41,7 @@ const STRATEGIES: ReadonlyMap<string, Share> = new Map([
 
 export interface AssignmentRouteParts extends TopicQueuesParts {
   readonly config: Pick<BrokerConfig, 'serverLoadBalancerEnable' | 'defaultMessageRequestMode'>
-  readonly store: Pick<ThreadedStore, 'layout'>
+  readonly store: Pick<Store, 'layout'>
   readonly clients: ClientRegistry
   readonly topics: TopicConfigs
   readonly groups: SubscriptionGroups

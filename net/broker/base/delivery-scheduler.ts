@@ -6,10 +6,14 @@
 import { clearImmediate, setImmediate, setTimeout } from '../../../engine/base/real-timers.ts'
 import { KIB } from '../../../engine/base/units.ts'
 import type { RecordSource } from '../../../engine/format/record-encoder.ts'
-import { AppendOutcome } from '../../../engine/log/append-outcome.ts'
-import type { QueueTail } from '../../../engine/log/queue-tail.ts'
-import { isFailedRead, READ_RETRY_MS } from '../../../workers/read/record-cursor.ts'
-import type { StoreListener, ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import {
+  AppendOutcome,
+  isFailedRead,
+  type QueueTail,
+  READ_RETRY_MS,
+  type Store,
+  type StoreListener,
+} from '../../../workers/store/store.ts'
 import { appendAgain, appenderFor, despiteShortage } from './stored-again.ts'
 
 /** Limits for one tick of the event loop: well under a millisecond, at about 1.5 µs a message. */
@@ -46,7 +50,7 @@ export interface DeliverySource {
 }
 
 export class DeliveryScheduler implements StoreListener {
-  readonly #store: ThreadedStore
+  readonly #store: Store
   readonly #unlisten: () => void
   #scheduled: DeliverySource[] = []
   readonly #notReady = new Set<DeliverySource>()
@@ -60,7 +64,7 @@ export class DeliveryScheduler implements StoreListener {
   #bytesLeft = 0
   #isOver = false
 
-  constructor(store: ThreadedStore) {
+  constructor(store: Store) {
     this.#store = store
     this.#unlisten = store.listen(this)
   }

@@ -8,7 +8,8 @@
  *
  * Sends wait for {@link Durability.offset} in reused objects. All other writers use the promises.
  */
-import type { StoreListener, ThreadedStore } from '../../../workers/store/threaded-store.ts'
+
+import type { Store, StoreListener } from '../../../workers/store/store.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { BrokerError } from './broker-error.ts'
 import { Conditions } from './conditions.ts'
@@ -50,7 +51,7 @@ const NO_REPLICAS: Replicas = {
 }
 
 export interface DurabilityParts {
-  readonly store: ThreadedStore
+  readonly store: Store
   readonly config: { readonly slaveTimeoutMs: number }
   readonly decisions: Decisions
 }
@@ -96,7 +97,7 @@ export function isFlushPending(late: LateAnswer | undefined): boolean {
 }
 
 /** Resolves once everything that is written now is flushed; with false when that is impossible. */
-export function whenAllFlushed({ progress, log }: ThreadedStore): Promise<boolean> {
+export function whenAllFlushed({ progress, log }: Store): Promise<boolean> {
   return progress.whenFlushed(log.writtenOffset).then(
     () => true,
     // The store has logged why.

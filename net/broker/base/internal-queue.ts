@@ -18,10 +18,14 @@ import {
   isPreBlankUnit,
 } from '../../../engine/format/consume-queue-format.ts'
 import type { RecordView } from '../../../engine/format/record-decoder.ts'
-import type { Missing } from '../../../engine/read/log-span.ts'
-import { RecordCursor, type RecordPlace, RecordStep } from '../../../workers/read/record-cursor.ts'
-import { UnitPage } from '../../../workers/read/unit-pages.ts'
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import {
+  type Missing,
+  RecordCursor,
+  type RecordPlace,
+  RecordStep,
+  type Store,
+  type UnitPage,
+} from '../../../workers/store/store.ts'
 
 /** The result of a step in a queue. */
 export const QueueStep = {
@@ -48,7 +52,7 @@ export interface InternalQueuePosition {
 }
 
 export interface InternalQueueParts {
-  readonly store: ThreadedStore
+  readonly store: Store
   readonly logger: Logger
   /** Called when a read that needed the disk should be tried again, after `delayMs`. */
   readonly onResume: (delayMs: number) => void
@@ -85,7 +89,7 @@ export class InternalQueue {
       following: () => this.#following(),
     })
     this.view = this.#records.view
-    this.#page = new UnitPage(parts.store)
+    this.#page = parts.store.unitPage(place.topic, place.queueId)
     this.#nextOffset = place.offset
     this.#finishedOffset = place.offset
   }
@@ -167,7 +171,7 @@ export class InternalQueue {
   skipExpired(): boolean {
     const { store, logger } = this.#parts
     const { name, topic, queueId } = this.#place
-    const minOffset = store.minQueueOffset(topic, queueId)
+    const minOffset = store.reads.minOffsetSync(topic, queueId)
     if (minOffset <= this.#nextOffset) return false
     logger.error(
       `${name}: the messages ${this.#nextOffset} to ${minOffset - 1} expired before they were ` +
@@ -183,10 +187,12 @@ export class InternalQueue {
     const { topic, queueId } = this.#place
     const { store } = this.#parts
     const offset = this.#nextOffset
-    this.#page.fill(store.queue(topic, queueId), offset, missing)
+    this.#page.fill(offset, missing)
     if (this.#page.get(offset, this.unit)) return QueueStep.READY
     if (store.maxQueueOffset(topic, queueId) <= offset) return QueueStep.EMPTY
-    return store.minQueueOffset(topic, queueId) > offset ? QueueStep.SKIPPED : QueueStep.UNBUILT
+    return store.reads.minOffsetSync(topic, queueId) > offset
+      ? QueueStep.SKIPPED
+      : QueueStep.UNBUILT
   }
 
   /** Moves without an append. Earlier appends may still have to be written. */

@@ -1,6 +1,6 @@
 /** Sends records from the store's own memory, without a copy. */
-import type { LogSpan } from '../../../engine/read/log-span.ts'
-import type { Leases } from '../../../workers/read/leases.ts'
+
+import type { Leases, LogSpan } from '../../../workers/store/store.ts'
 import type { ConnectionOutput } from '../../remoting/connection-output.ts'
 
 /** The spans are leased until the output has sent them. @param onOverdue see {@link Leases.take} */

@@ -24,12 +24,14 @@ import {
   PropertyFinder,
 } from '../../../engine/format/properties-codec.ts'
 import type { RecordSource } from '../../../engine/format/record-encoder.ts'
-import { AppendOutcome } from '../../../engine/log/append-outcome.ts'
-import type { CommitLog } from '../../../engine/log/commit-log.ts'
-import type { QueueTail } from '../../../engine/log/queue-tail.ts'
 import { copyBytes } from '../../../engine/simd/copy-bytes.ts'
 import { OFFSET_DIGITS_MAX } from '../../../engine/stream/stream-names.ts'
-import type { LightQueues } from '../../../workers/streams/light-queues.ts'
+import {
+  AppendOutcome,
+  type LightQueues,
+  type Log,
+  type QueueTail,
+} from '../../../workers/store/store.ts'
 import { UTF8_BYTES_MAX } from '../../remoting/header-binary.ts'
 import { setProperties } from './message-source.ts'
 
@@ -43,7 +45,7 @@ const finder = new PropertyFinder(LIGHT_PROPERTIES)
 let extended = Buffer.alloc(0)
 
 export interface Appender {
-  readonly log: CommitLog
+  readonly log: Log
   readonly light?: LightQueues | undefined
   append(source: RecordSource, tail: QueueTail): AppendOutcome
 }

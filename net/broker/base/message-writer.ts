@@ -3,9 +3,12 @@
  * faster path.
  */
 import type { RecordSource } from '../../../engine/format/record-encoder.ts'
-import { AppendOutcome } from '../../../engine/log/append-outcome.ts'
-import type { QueueTail } from '../../../engine/log/queue-tail.ts'
-import type { StoreListener, ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import {
+  AppendOutcome,
+  type QueueTail,
+  type Store,
+  type StoreListener,
+} from '../../../workers/store/store.ts'
 import type { Durability, LateAnswer } from './durability.ts'
 import { outcomeError } from './store-failure.ts'
 import { appendAgain } from './stored-again.ts'
@@ -21,17 +24,13 @@ export interface WrittenMessage {
 }
 
 export class MessageWriter implements StoreListener {
-  readonly #store: ThreadedStore
+  readonly #store: Store
   readonly #storeHost: Buffer
   readonly #durability: Pick<Durability, 'whenDurable'>
   readonly #held: (() => void)[] = []
 
   /** @param storeHost the broker's address as records store it */
-  constructor(
-    store: ThreadedStore,
-    storeHost: Buffer,
-    durability: Pick<Durability, 'whenDurable'>,
-  ) {
+  constructor(store: Store, storeHost: Buffer, durability: Pick<Durability, 'whenDurable'>) {
     this.#durability = durability
     this.#store = store
     this.#storeHost = storeHost

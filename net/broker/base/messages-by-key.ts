@@ -2,7 +2,7 @@ import { indexKeyHash } from '../../../engine/format/index-format.ts'
 import { PropertyName } from '../../../engine/format/message-const.ts'
 import { parseOffsetMessageId } from '../../../engine/format/message-id.ts'
 import { decodeMessage, type StoredMessage } from '../../../engine/format/stored-message.ts'
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import type { Store } from '../../../workers/store/store.ts'
 import { isSystemTopic } from '../../protocol/system-topics.ts'
 
 /**
@@ -10,7 +10,7 @@ import { isSystemTopic } from '../../protocol/system-topics.ts'
  * deleted. The log and the index keep such records, and a new topic may have the same name.
  */
 export async function readLiveRecord(
-  store: Pick<ThreadedStore, 'readRecord' | 'deletions' | 'reads'>,
+  store: Pick<Store, 'readRecord' | 'deletions' | 'reads'>,
   physicalOffset: number,
 ): Promise<Buffer | undefined> {
   const record = await store.readRecord(physicalOffset)
@@ -26,7 +26,7 @@ export async function readLiveRecord(
  * so compare the keys. Call `whenCaughtUp` before, to find the latest.
  */
 export async function messagesByKey(
-  store: ThreadedStore,
+  store: Store,
   topic: string,
   key: string,
   countMax: number,
@@ -53,7 +53,7 @@ export async function messagesByKey(
  * unique id may look like an offset message id.
  */
 export async function messageAt(
-  store: ThreadedStore,
+  store: Store,
   topics: readonly string[],
   id: string,
 ): Promise<StoredMessage | undefined> {

@@ -8,7 +8,7 @@
  * So the property that a new hook looks for also goes into `send/fast/fast-texts.ts`, as unusual.
  */
 import type { RecordSource } from '../../../engine/format/record-encoder.ts'
-import type { QueueTail } from '../../../engine/log/queue-tail.ts'
+import type { QueueTail } from '../../../workers/store/store.ts'
 
 /** A message on its way into the log. */
 export interface PutMessage {

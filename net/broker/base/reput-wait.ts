@@ -1,5 +1,5 @@
 import { performance } from '../../../engine/base/real-timers.ts'
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import type { Store } from '../../../workers/store/store.ts'
 import { settledBefore } from '../../remoting/settled-before.ts'
 
 /**
@@ -12,7 +12,7 @@ const WAIT_MS_MAX = 1_000
  * Resolves when queues and index have everything that is written now, or after a second. So a
  * look-up finds a message that was acknowledged just before. Java may miss it for a millisecond.
  */
-export async function whenCaughtUp({ log, progress, reputOffset }: ThreadedStore): Promise<void> {
+export async function whenCaughtUp({ log, progress, reputOffset }: Store): Promise<void> {
   const { writtenOffset } = log
   if (reputOffset >= writtenOffset) return
   // A store whose reput thread has failed still answers with what it has.

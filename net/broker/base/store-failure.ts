@@ -1,13 +1,12 @@
 import { describeError, StoreError } from '../../../engine/base/errors.ts'
 import { isError } from '../../../engine/base/realms.ts'
-import { AppendOutcome } from '../../../engine/log/append-outcome.ts'
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import { AppendOutcome, type Store } from '../../../workers/store/store.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { BrokerError } from './broker-error.ts'
 import { GROWTH_BYTES } from './stored-again.ts'
 
 /** The error for the sender of a message that was not appended. */
-export function outcomeError(outcome: AppendOutcome, store: ThreadedStore): Error {
+export function outcomeError(outcome: AppendOutcome, store: Store): Error {
   const { log } = store
   switch (outcome) {
     case AppendOutcome.MESSAGE_TOO_LARGE:

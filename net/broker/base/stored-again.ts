@@ -6,10 +6,12 @@ import { PropertyName } from '../../../engine/format/message-const.ts'
 import { decodeProperties, encodeProperties } from '../../../engine/format/properties-codec.ts'
 import { type RecordSource, recordBytes } from '../../../engine/format/record-encoder.ts'
 import { BLANK_RECORD_BYTES, PROPERTIES_MAX_BYTES } from '../../../engine/format/record-format.ts'
-import { AppendOutcome } from '../../../engine/log/append-outcome.ts'
-import type { CommitLog } from '../../../engine/log/commit-log.ts'
-import type { QueueTail } from '../../../engine/log/queue-tail.ts'
-import type { Holds } from '../../../workers/retention/holds.ts'
+import {
+  AppendOutcome,
+  type Log,
+  type QueueTail,
+  type Store,
+} from '../../../workers/store/store.ts'
 import { type Appender, appendDispatched } from './light-dispatch.ts'
 import { setProperties } from './message-source.ts'
 
@@ -28,11 +30,11 @@ export const DISPENSABLE_PROPERTIES: readonly string[] = [
 ]
 
 /** Size of the largest record that the broker accepts from a client. */
-export function newRecordBytesMax(log: CommitLog): number {
+export function newRecordBytesMax(log: Log): number {
   return log.segments.segmentBytes - BLANK_RECORD_BYTES - GROWTH_BYTES
 }
 
-export function hasRoomToGrow(source: RecordSource, log: CommitLog): boolean {
+export function hasRoomToGrow(source: RecordSource, log: Log): boolean {
   return recordBytes(source) <= newRecordBytesMax(log)
 }
 
@@ -41,13 +43,13 @@ export function hasTooLongProperties({ propertiesStart, propertiesEnd }: RecordS
 }
 
 /** Whether a message fits into a record, and the record into a segment. */
-function fits(source: RecordSource, log: CommitLog): boolean {
+function fits(source: RecordSource, log: Log): boolean {
   const bytes = recordBytes(source) + BLANK_RECORD_BYTES
   return bytes <= log.segments.segmentBytes && !hasTooLongProperties(source)
 }
 
 /** Removes the named properties in their order, until the message {@link fits}. */
-export function shrinkToFit(source: RecordSource, log: CommitLog, names: readonly string[]): void {
+export function shrinkToFit(source: RecordSource, log: Log, names: readonly string[]): void {
   if (fits(source, log)) return
   const { propertiesStart, propertiesEnd } = source
   const properties = decodeProperties(source.properties, propertiesStart, propertiesEnd)
@@ -67,7 +69,7 @@ export function despiteShortage({ log, light }: Appender): Appender {
  * segment, they pass a shortage of space, or a full disk would stay full.
  */
 export function appenderFor(
-  store: Appender & { readonly holds: Holds },
+  store: Appender & Pick<Store, 'holds'>,
   waitingOffset: number,
 ): Appender {
   const hold = store.holds.local

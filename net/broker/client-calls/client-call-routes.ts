@@ -2,7 +2,7 @@
 import type { Logger } from '../../../engine/base/logger.ts'
 import { performance } from '../../../engine/base/real-timers.ts'
 import { parseOffsetMessageId } from '../../../engine/format/message-id.ts'
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import type { Store } from '../../../workers/store/store.ts'
 import {
   ConsumeMessageDirectlyResult,
   ConsumerRunningInfo,
@@ -30,7 +30,7 @@ import { consumerStatus } from './consumer-status.ts'
 
 export interface ClientCallParts {
   readonly config: Pick<BrokerConfig, 'brokerName'>
-  readonly store: Pick<ThreadedStore, 'readRecord' | 'deletions' | 'reads'>
+  readonly store: Pick<Store, 'readRecord' | 'deletions' | 'reads'>
   readonly clients: ClientRegistry
   readonly topics: TopicConfigs
   readonly groups: SubscriptionGroups

@@ -1,5 +1,6 @@
 /** The filter of a member whose group has another, newer subscription to the same topic. */
-import { type MessageFilter, TagsFilter } from '../../../engine/read/message-filter.ts'
+
+import { type MessageFilter, TagsFilter } from '../../../workers/store/store.ts'
 import { EXPRESSION_TYPE_SQL92, type SubscriptionData } from '../../protocol/heartbeat.ts'
 import { BrokerError } from '../base/broker-error.ts'
 import { isTagType, propertyFilter, tagCodesOf, tagsIn, wantsAll } from './filter-expression.ts'

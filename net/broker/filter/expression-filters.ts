@@ -1,4 +1,4 @@
-import type { MessageFilter } from '../../../engine/read/message-filter.ts'
+import type { MessageFilter } from '../../../workers/store/store.ts'
 import { checkEnabled, isTagType, propertyFilter, tagFilter } from './filter-expression.ts'
 
 /** Number of filters that are cached: a few for each group. */

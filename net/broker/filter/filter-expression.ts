@@ -2,7 +2,7 @@
  * Compiles filter expressions for pulls, and explains why one is refused (FilterAPI, SqlFilter).
  */
 import { tagsCodeOf } from '../../../engine/format/consume-queue-format.ts'
-import { type MessageFilter, TagsFilter } from '../../../engine/read/message-filter.ts'
+import { type MessageFilter, TagsFilter } from '../../../workers/store/store.ts'
 import { FilterError } from '../../filter/filter-error.ts'
 import { SqlFilter } from '../../filter/sql-filter.ts'
 import {

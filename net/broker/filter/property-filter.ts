@@ -5,7 +5,7 @@ import {
   RecordVerdict,
   readRecord,
 } from '../../../engine/format/record-decoder.ts'
-import type { MessageFilter } from '../../../engine/read/message-filter.ts'
+import type { MessageFilter } from '../../../workers/store/store.ts'
 import type { PropertyLookup } from '../../filter/expression.ts'
 import type { SqlFilter } from '../../filter/sql-filter.ts'
 import { areBitsSet, type BloomBits } from './bloom-bits.ts'

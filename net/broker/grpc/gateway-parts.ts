@@ -1,5 +1,5 @@
 import type { Logger } from '../../../engine/base/logger.ts'
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import type { Store } from '../../../workers/store/store.ts'
 import type { HealthCheck } from '../../protocol/health.ts'
 import type { SocketMover } from '../../remoting/client-socket.ts'
 import type { Peer } from '../../remoting/peer.ts'
@@ -25,7 +25,7 @@ import type { Transactions } from '../transaction/transactions.ts'
 /** What gRPC needs of its broker. The functions give what the present role has. */
 export interface GatewayParts {
   readonly config: BrokerConfig
-  readonly store: ThreadedStore
+  readonly store: Store
   readonly topics: TopicConfigs
   readonly groups: SubscriptionGroups
   readonly clients: ClientRegistry

@@ -11,7 +11,7 @@
  */
 import { performance, setTimeout, systemClock } from '../../../engine/base/real-timers.ts'
 import { liteTopicOf } from '../../../engine/format/light-names.ts'
-import type { LightQueues } from '../../../workers/streams/light-queues.ts'
+import type { LightQueues } from '../../../workers/store/store.ts'
 import type { LiteArrival } from '../../protocol/lite-topic.ts'
 import type { ConsumerOffsets } from '../offsets/consumer-offsets.ts'
 import type { PopService } from '../pop/pop-service.ts'

@@ -4,8 +4,7 @@
  */
 import { nextTurn, performance } from '../../../engine/base/real-timers.ts'
 import { liteTopicOf } from '../../../engine/format/light-names.ts'
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
-import type { LightQueues } from '../../../workers/streams/light-queues.ts'
+import type { LightQueues, Store } from '../../../workers/store/store.ts'
 import type { LiteLag } from '../../protocol/lite-topic.ts'
 import type { ConsumerOffsets } from '../offsets/consumer-offsets.ts'
 import type { PopService } from '../pop/pop-service.ts'
@@ -21,7 +20,7 @@ const RANKED_COUNT_MIN = 16
 const RANKED_COUNT_MAX = 1000
 
 export interface LiteLagsParts {
-  readonly store: ThreadedStore
+  readonly store: Store
   readonly light: LightQueues
   readonly groups: SubscriptionGroups
   readonly offsets: ConsumerOffsets

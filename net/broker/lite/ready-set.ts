@@ -6,7 +6,7 @@
  * it without any costs one look.
  */
 import { queueMicrotask, setImmediate } from '../../../engine/base/real-timers.ts'
-import type { LightQueues } from '../../../workers/streams/light-queues.ts'
+import type { LightQueues } from '../../../workers/store/store.ts'
 import { ALL_QUEUES, POP_MESSAGE_COUNT_MAX } from '../../protocol/pop/pop-headers.ts'
 import { type Line, wake } from '../polling/poll.ts'
 import type { LightAttempt, PopRequest, ReadyQueues } from '../pop/pop-operations.ts'

@@ -4,7 +4,7 @@ import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { performance, systemClock } from '../../../engine/base/real-timers.ts'
 import { SECOND_MS } from '../../../engine/base/units.ts'
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import type { Store } from '../../../workers/store/store.ts'
 import { APPENDS, BROKER, DISK_READS, DISKS, FLUSHES, OWN_READS } from '../../metrics/series.ts'
 import type { SnapshotWriter } from '../../metrics/snapshot-writer.ts'
 import type { PausedCounts } from '../../remoting/remoting-server.ts'
@@ -17,7 +17,7 @@ import { EventLoopWatch } from './event-loop-watch.ts'
 
 export interface BrokerRowsParts {
   readonly config: BrokerConfig
-  readonly store: ThreadedStore
+  readonly store: Store
   readonly topics: TopicConfigs
   readonly groups: SubscriptionGroups
   readonly stats: BrokerStats

@@ -1,8 +1,7 @@
 import { describeError } from '../../../engine/base/errors.ts'
 import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
-import { storeTimeOf } from '../admin/store-time.ts'
+import type { Store } from '../../../workers/store/store.ts'
 
 /** Most messages whose time is read in a second, so that requests are not held up. */
 const READS_PER_SECOND = 200
@@ -21,13 +20,13 @@ export interface WaitingMessage {
 
 /** Finds out when messages were stored, a few in each second. */
 export class OldestWaiting {
-  readonly #store: ThreadedStore
+  readonly #store: Store
   readonly #log: LimitedLogger
   /** Messages to read, the one that has waited longest first. */
   #list: WaitingMessage[] = []
   #isReading = false
 
-  constructor(store: ThreadedStore, logger: Logger) {
+  constructor(store: Store, logger: Logger) {
     this.#store = store
     this.#log = new LimitedLogger(logger)
   }
@@ -56,7 +55,7 @@ export class OldestWaiting {
 
   async #readTime(message: WaitingMessage): Promise<void> {
     const { topic, queueId, offset } = message
-    const storedMs = await storeTimeOf(this.#store, topic, queueId, offset)
+    const storedMs = (await this.#store.storeTimeOf({ topic, queueId }, offset)) ?? 0
     message.readOffset = offset
     message.storedMs = storedMs > 0 ? storedMs : Number.POSITIVE_INFINITY
   }

@@ -2,7 +2,7 @@ import { describeError } from '../../../engine/base/errors.ts'
 import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { systemClock } from '../../../engine/base/real-timers.ts'
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import type { Store } from '../../../workers/store/store.ts'
 import { DEAD_LETTERS, PROGRESS, QUEUES } from '../../metrics/series.ts'
 import type { SnapshotWriter } from '../../metrics/snapshot-writer.ts'
 import { deadLetterTopicOf, groupOfRetryTopic } from '../../protocol/system-topics.ts'
@@ -17,7 +17,7 @@ import type { TopicConfigs } from '../topics/topic-configs.ts'
 import { OldestWaiting, type WaitingMessage } from './oldest-waiting.ts'
 
 export interface ProgressRowsParts {
-  readonly store: ThreadedStore
+  readonly store: Store
   readonly topics: TopicConfigs
   readonly groups: SubscriptionGroups
   readonly offsets: ConsumerOffsets
@@ -119,7 +119,7 @@ export class ProgressRows {
         committed?.get(queueId) ?? groupTopics.neededOffset(group, topic, queueId)
       if (committedOffset === OFFSET_UNKNOWN) continue
       // Expired messages can no longer be consumed.
-      const offset = Math.max(committedOffset, store.reads.recentMinOffset(topic, queueId))
+      const offset = Math.max(committedOffset, store.reads.recentMinOffsetSync(topic, queueId))
       const endOffset = store.maxQueueOffset(topic, queueId)
       if (offset >= endOffset) {
         if (queues.size > 0) queues.delete(queueId)

@@ -8,7 +8,7 @@
  * queue has, and can only recognize those beyond its end.
  */
 
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import type { Store } from '../../../workers/store/store.ts'
 import { PULL_SYS_FLAG } from '../../protocol/pull-message.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import type { Peer } from '../../remoting/peer.ts'
@@ -34,7 +34,7 @@ import type { ReusedOffsets } from './reused-offsets.ts'
 const VERSION_TIME_MS_MIN = Date.UTC(2012, 0)
 
 export interface ConsumerPositionsParts {
-  readonly store: ThreadedStore
+  readonly store: Store
   readonly topics: TopicConfigs
   readonly deletions: Pick<TopicDeletions, 'isPending'>
   readonly offsets: ConsumerOffsets
@@ -170,7 +170,7 @@ export class ConsumerPositions {
     }
     if (!this.#isStoreNew || !asksBeforeItPulls(pull)) return undefined
     const isBeyond = offset > store.maxQueueOffset(topic, queueId)
-    return isBeyond ? store.minQueueOffset(topic, queueId) : undefined
+    return isBeyond ? store.reads.minOffsetSync(topic, queueId) : undefined
   }
 
   /** Only a tool may commit beyond the end of a queue. @returns as {@link commit} */
@@ -181,7 +181,7 @@ export class ConsumerPositions {
   ): string | undefined {
     const { offsets, reused, store, topics } = this.#parts
     const { connection, group, topic, queueId } = position
-    if (store.isLight(topic)) store.light!.assertReady()
+    store.reads.assertReady(topic)
     if (offsets.isReset(group, topic, queueId))
       return 'the commit is ignored: an offset reset is pending'
     // The store makes every queue that it is asked for.

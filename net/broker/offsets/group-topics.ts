@@ -14,7 +14,7 @@
 import { join } from 'node:path'
 import { describeError } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import type { Store } from '../../../workers/store/store.ts'
 import { fieldInvalid } from '../../protocol/errors.ts'
 import {
   int64,
@@ -81,7 +81,7 @@ const GroupTopicTable = textMap(EntryShape)
 export interface GroupTopicsParts {
   readonly store: FirstMessageStore &
     QueueIdStore &
-    Pick<ThreadedStore, 'layout' | 'maxQueueOffset' | 'retention'>
+    Pick<Store, 'layout' | 'maxQueueOffset' | 'retention'>
   readonly topics: Pick<TopicConfigs, 'find' | 'isSystem' | 'onChange'>
   readonly groups: Pick<SubscriptionGroups, 'get' | 'onChange' | 'values'>
   readonly offsets: ConsumerOffsets
@@ -333,7 +333,7 @@ export class GroupTopics implements Capability {
     const wantsAll = clients.consumerGroup(group)?.consumeFromWhere === 'CONSUME_FROM_FIRST_OFFSET'
     try {
       if (this.#startsAtZero(group, topic, queueId)) return 0
-      return wantsAll ? store.minQueueOffset(topic, queueId) : end
+      return wantsAll ? store.reads.minOffsetSync(topic, queueId) : end
     } catch (error) {
       // One unreadable queue must not fail the commits in all others.
       logger.error(`cannot find the start of ${topic} queue ${queueId}: ${describeError(error)}`)

@@ -8,10 +8,9 @@ import { nextTurn } from '../../../engine/base/real-timers.ts'
 import { MIB } from '../../../engine/base/units.ts'
 import { LIGHT_JOURNAL_TOPIC } from '../../../engine/format/light-names.ts'
 import { createRecordSource } from '../../../engine/format/record-encoder.ts'
-import { AppendOutcome } from '../../../engine/log/append-outcome.ts'
 import type { LiveStreams } from '../../../engine/stream/live-streams.ts'
 import { JOURNAL_TOPIC_BYTES, type JournalEntry } from '../../../engine/stream/stream-journal.ts'
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import { AppendOutcome, type Store } from '../../../workers/store/store.ts'
 import type { Capability } from '../base/capability.ts'
 import type { Durability } from '../base/durability.ts'
 import { setQueue } from '../base/message-source.ts'
@@ -34,7 +33,7 @@ const BUSY_BYTES_MAX = MIB
 const ENTRY_BYTES = 16
 
 export interface LightJournalParts {
-  readonly store: ThreadedStore
+  readonly store: Store
   readonly storeHost: Buffer
   readonly offsets: Pick<ConsumerOffsets, 'light' | 'popped'>
   readonly durability: Pick<Durability, 'refusal' | 'whenSettled'>

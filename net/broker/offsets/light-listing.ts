@@ -4,7 +4,7 @@
  */
 import { nextTurn } from '../../../engine/base/real-timers.ts'
 import { countedNameOf, isLightName } from '../../../engine/format/light-names.ts'
-import type { LightQueues } from '../../../workers/streams/light-queues.ts'
+import type { LightQueues } from '../../../workers/store/store.ts'
 import { LightQueuePage, ListLightQueuesHeader } from '../../protocol/consumer-offset.ts'
 import { decodeHeader, encodeHeaderFields } from '../../protocol/header-table.ts'
 import { decodeBody, encodeBody } from '../../protocol/json-shape.ts'

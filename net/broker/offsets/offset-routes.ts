@@ -2,7 +2,7 @@
 import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { MIB } from '../../../engine/base/units.ts'
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import type { Store } from '../../../workers/store/store.ts'
 import {
   QueryConsumerOffsetRequestHeader,
   QueryConsumerOffsetResponseHeader,
@@ -34,7 +34,7 @@ export interface OffsetRouteParts {
   readonly groups: SubscriptionGroups
   readonly clients: Pick<ClientRegistry, 'consumerGroup'>
   readonly topics: TopicConfigs
-  readonly store: ThreadedStore
+  readonly store: Store
   readonly positions: Pick<ConsumerPositions, 'commit'>
   readonly logger: Logger
 }
@@ -60,7 +60,7 @@ function queryOffset(parts: OffsetRouteParts, request: RemotingCommand): Remotin
   const header = decodeHeader(QueryConsumerOffsetRequestHeader, request.extFields)
   const { consumerGroup, topic, queueId } = header
   const mayStart = header.setZeroIfNotFound !== false
-  if (parts.store.isLight(topic)) parts.store.light!.assertReady()
+  parts.store.reads.assertReady(topic)
   const committed = parts.offsets.get(consumerGroup, topic, queueId)
   const offset = committed < 0 ? startOf(parts, consumerGroup, topic, queueId) : committed
   if (offset !== undefined && (committed >= 0 || mayStart)) return offsetResponse(request, offset)
@@ -95,7 +95,7 @@ function startOf(
 ): number | undefined {
   // The store makes every queue that it is asked for.
   if (topics.findForReading(topic)?.hasQueue(queueId) !== true) return undefined
-  const first = store.minQueueOffset(topic, queueId)
+  const first = store.reads.minOffsetSync(topic, queueId)
   if (store.isLight(topic)) return first
   const isEmpty = first >= store.maxQueueOffset(topic, queueId)
   if (isEmpty && topic.startsWith(RETRY_PREFIX)) return undefined

@@ -1,4 +1,4 @@
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import type { Store } from '../../../workers/store/store.ts'
 import type { Capability } from '../base/capability.ts'
 import type { ReplicatedTable, Table } from '../base/table.ts'
 import type { TopicDeletions } from '../topics/topic-deletions.ts'
@@ -10,7 +10,7 @@ const LOOK_UPS_PER_ROUND = 200
 export interface ReplicatedOffsetsParts {
   readonly offsets: ConsumerOffsets
   readonly deletions: Pick<TopicDeletions, 'unfinished'>
-  readonly store: Pick<ThreadedStore, 'maxQueueOffset'>
+  readonly store: Pick<Store, 'maxQueueOffset'>
 }
 
 /** Consumer offsets and their resets as tables, and their repair when the broker becomes master. */

@@ -37,10 +37,8 @@ import type { FileSystem } from '../../../engine/file/file-system.ts'
 import { replaceSmallFile } from '../../../engine/file/replace-small-file.ts'
 import { storeDisk } from '../../../engine/file/store-writes.ts'
 import { countedNameOf, isLightName } from '../../../engine/format/light-names.ts'
-import { listConsumeQueues } from '../../../engine/queue/consume-queue-store.ts'
-import { queuesPlace } from '../../../engine/queue/queues-place.ts'
 import { hasLostEnd, unmarkLostEnd } from '../../../engine/store/lost-end-mark.ts'
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import type { Store } from '../../../workers/store/store.ts'
 import {
   decodeBody,
   encodeBody,
@@ -123,7 +121,7 @@ interface Reading {
 }
 
 export interface ReusedOffsetsParts {
-  readonly store: ThreadedStore
+  readonly store: Store
   readonly offsets: ConsumerOffsets
   readonly deletions: Pick<TopicDeletions, 'isPending'>
   readonly clients: Pick<ClientRegistry, 'consumerGroup'>
@@ -349,9 +347,7 @@ export class ReusedOffsets implements Capability, ReplicatedTable {
         for (const queues of readers.values()) this.#limitTrust(topicAndGroup(key)[0], queues)
       }
     } else {
-      // The files of a queue may not be built yet.
-      const queues = [...store.tails, ...listConsumeQueues(this.#files, queuesPlace(store))]
-      for (const { topic, queueId } of queues) {
+      for (const { topic, queueId } of store.storedQueuesSync()) {
         const end = deletions.isPending(topic) ? 0 : store.maxQueueOffset(topic, queueId)
         if (end > 0) entryOf(ends, topic).set(queueId, end)
       }
@@ -501,8 +497,8 @@ export class ReusedOffsets implements Capability, ReplicatedTable {
   #endOf({ topic, queueId }: ConsumerPosition): number {
     const { store } = this.#parts
     const { ends, logOffset = Number.POSITIVE_INFINITY } = this.#note
-    if (store.isLight(topic)) return store.light!.endAt(topic, logOffset)
-    return Math.max(ends.get(topic)?.get(queueId) ?? 0, store.minQueueOffset(topic, queueId))
+    if (store.isLight(topic)) return store.light!.endAtSync(topic, logOffset)
+    return Math.max(ends.get(topic)?.get(queueId) ?? 0, store.reads.minOffsetSync(topic, queueId))
   }
 
   #committed({ group, topic, queueId }: ConsumerPosition): number {

@@ -1,7 +1,7 @@
 /** Warns of unconsumed messages in queues beyond their topic's `readQueueNums`. */
 import { describeError } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import type { Store } from '../../../workers/store/store.ts'
 import type { Capability } from '../base/capability.ts'
 import { unreadQueueIdsOf } from '../topics/queue-ids.ts'
 import type { TopicConfigs } from '../topics/topic-configs.ts'
@@ -11,7 +11,7 @@ import type { GroupTopics } from './group-topics.ts'
 const NAMED_GROUPS_MAX = 5
 
 export interface StrandedMessagesParts {
-  readonly store: Pick<ThreadedStore, 'maxQueueOffset' | 'reads' | 'usedQueueIds'>
+  readonly store: Pick<Store, 'maxQueueOffset' | 'reads' | 'usedQueueIds'>
   readonly topics: Pick<TopicConfigs, 'find' | 'isSystem'>
   readonly groupTopics: Pick<GroupTopics, 'groupsOf' | 'neededOffset'>
   readonly logger: Logger
@@ -65,7 +65,7 @@ function countsOf(
     queueIds.reduce((sum, queueId) => {
       const offset = offsetOf(queueId)
       if (offset === OFFSET_UNKNOWN) return sum
-      const first = Math.max(offset, store.reads.recentMinOffset(topic, queueId))
+      const first = Math.max(offset, store.reads.recentMinOffsetSync(topic, queueId))
       return sum + Math.max(0, store.maxQueueOffset(topic, queueId) - first)
     }, 0)
   const groups = groupTopics.groupsOf(topic)

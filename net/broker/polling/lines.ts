@@ -1,7 +1,7 @@
 /** Finds the lines in which requests wait by the topics that they read. */
 
 import { LinkedList } from '../../../engine/base/linked-list.ts'
-import type { QueueTail } from '../../../engine/log/queue-tail.ts'
+import type { QueueTail } from '../../../workers/store/store.ts'
 import { ALL_QUEUES } from '../../protocol/pop/pop-headers.ts'
 import { RetryKind, storedTopicOf } from '../../protocol/pop/retry-topics.ts'
 import { isMemberName, readerNameOf } from '../subscriptions/reader-name.ts'

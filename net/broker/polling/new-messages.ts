@@ -2,16 +2,19 @@
  * Lets waiting requests pass the new messages that their filters reject. The tags of a write are
  * read once, however many groups wait for its queue.
  */
-import type { QueueTail } from '../../../engine/log/queue-tail.ts'
-import { GetStatus } from '../../../engine/read/get-status.ts'
-import type { MessageFilter } from '../../../engine/read/message-filter.ts'
-import { createQueueRecords } from '../../../engine/read/queue-records.ts'
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+
+import {
+  createQueueRecords,
+  GetStatus,
+  type MessageFilter,
+  type QueueTail,
+  type Store,
+} from '../../../workers/store/store.ts'
 
 /** A request that is further behind reads by itself. */
 const MESSAGE_COUNT_MAX = 256
 
-export type PolledStore = Pick<ThreadedStore, 'light' | 'reads' | 'reputOffset' | 'wantReput'>
+export type PolledStore = Pick<Store, 'light' | 'reads' | 'reputOffset' | 'wantReput'>
 
 export class NewMessages {
   /** The queue whose readers are being woken. */

@@ -7,8 +7,7 @@ import { describeError, systemErrorCode } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { performance } from '../../../engine/base/real-timers.ts'
 import { countedNameOf } from '../../../engine/format/light-names.ts'
-import type { QueueRecords } from '../../../engine/read/queue-records.ts'
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import type { QueueRecords, Store } from '../../../workers/store/store.ts'
 import { failing, type HealthCheck } from '../../protocol/health.ts'
 import type { Capability } from '../base/capability.ts'
 
@@ -21,7 +20,7 @@ const WATCHED_COUNT_MAX = 10_000
 const LOGGED_PER_SECOND_MAX = 10
 
 export interface StuckQueuesParts {
-  readonly store: Pick<ThreadedStore, 'building' | 'isBuilding' | 'log' | 'progress'>
+  readonly store: Pick<Store, 'building' | 'isBuilding' | 'log' | 'progress'>
   readonly logger: Logger
 }
 

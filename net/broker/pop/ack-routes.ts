@@ -1,6 +1,6 @@
 /** ACK_MESSAGE (200051), CHANGE_MESSAGE_INVISIBLETIME (200053), BATCH_ACK_MESSAGE (200151). */
 import { lightNameOf } from '../../../engine/format/light-names.ts'
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import type { Store } from '../../../workers/store/store.ts'
 import { decodeHeader, encodeHeaderFields, type HeaderOf } from '../../protocol/header-table.ts'
 import { decodeBody } from '../../protocol/json-shape.ts'
 import { AckScanner } from '../../protocol/pop/ack-scanner.ts'
@@ -27,7 +27,7 @@ import type { PopHandle, PopOperations } from './pop-operations.ts'
 const BATCH_OFFSETS_MAX = 100_000
 
 export interface AckRouteParts {
-  readonly store: Pick<ThreadedStore, 'reads' | 'maxQueueOffset' | 'isLight' | 'usedQueueIds'>
+  readonly store: Pick<Store, 'reads' | 'maxQueueOffset' | 'isLight' | 'usedQueueIds'>
   readonly topics: TopicConfigs
   readonly pops: PopOperations
 }
@@ -121,7 +121,7 @@ function checkPosition({ store, topics }: AckRouteParts, header: AckHeader): voi
     const remark = `topic ${topic} has no queue ${queueId}`
     throw new BrokerError(ResponseCode.MESSAGE_ILLEGAL, remark)
   }
-  const first = store.reads.recentMinOffset(topic, queueId)
+  const first = store.reads.recentMinOffsetSync(topic, queueId)
   const end = store.maxQueueOffset(topic, queueId)
   if (offset >= first && offset <= end) return
   const range = `${first} to ${end}`

@@ -1,7 +1,7 @@
 /** A retry is a copy, and expires together with its original. */
 import { PropertyFinder } from '../../../engine/format/properties-codec.ts'
 import { createRecordView, readRecord } from '../../../engine/format/record-decoder.ts'
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import type { Store } from '../../../workers/store/store.ts'
 import { ORIGIN_TIME_PROPERTY, RetryKind } from '../../protocol/pop/retry-topics.ts'
 import type { QueueName } from './pop-queue.ts'
 import type { QueueRead } from './queue-reader.ts'
@@ -12,7 +12,7 @@ let finder: PropertyFinder | undefined
 
 /** Removes the expired retries from a read, and adds their queue offsets. */
 export function withoutExpired(
-  store: ThreadedStore,
+  store: Store,
   { retryKind, topic }: QueueName,
   read: QueueRead,
 ): QueueRead & { readonly expiredOffsets?: readonly number[] } {

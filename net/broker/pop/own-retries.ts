@@ -9,7 +9,7 @@ import {
   RecordVerdict,
   readRecord,
 } from '../../../engine/format/record-decoder.ts'
-import type { MessageFilter } from '../../../engine/read/message-filter.ts'
+import type { MessageFilter } from '../../../workers/store/store.ts'
 
 const ORIGIN_GROUP = 0
 const FIRST_POP_TIME = 1

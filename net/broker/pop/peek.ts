@@ -1,12 +1,13 @@
 /** Looks at the messages that a group would pop, and changes nothing. */
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+
+import type { Store } from '../../../workers/store/store.ts'
 import type { Source } from './pop-admission.ts'
 import type { PopSelection } from './pop-operations.ts'
 import type { PopQueues } from './pop-queues.ts'
 import type { QueueReader } from './queue-reader.ts'
 
 export interface PeekParts {
-  readonly store: ThreadedStore
+  readonly store: Store
   readonly queues: PopQueues
 }
 
@@ -28,7 +29,7 @@ export async function peek(
   let remainingCount = 0
   for (const source of sources) {
     const { storedTopic, queueId, filter } = source
-    const firstOffset = store.minQueueOffset(storedTopic, queueId)
+    const firstOffset = store.reads.minOffsetSync(storedTopic, queueId)
     const queueOffset = Math.max(firstOffset, queues.nextOffsetOf(source))
     remainingCount += store.maxQueueOffset(storedTopic, queueId) - queueOffset
     if (countLeft === 0) continue
@@ -74,12 +75,11 @@ function hasMessagesIn(
     return !queue.isLocked(attemptId, queues.clock())
   }
   const queueOffset = queues.nextOffsetOf(source)
-  if (store.isLight(storedTopic)) {
+  const tail = store.followQueue(storedTopic, queueId)
+  if (tail === undefined) {
     const isDue = queue?.firstDue(queues.clock()) !== undefined
     return isDue || queueOffset < store.maxQueueOffset(storedTopic, queueId)
   }
-  const tail = store.tail(storedTopic, queueId)
-  store.follow(tail)
   if (queueOffset >= tail.nextQueueOffset) return false
   if (filter === undefined) return true
   const read = reader.read(source, { queueOffset, messageCountMax: 1, filter }, queue ?? tail)

@@ -1,7 +1,6 @@
 /** Checks requests for messages, and finds the queues that they select (PopMessageProcessor). */
 
-import type { MessageFilter } from '../../../engine/read/message-filter.ts'
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import type { MessageFilter, Store } from '../../../workers/store/store.ts'
 import { ALL_QUEUES, POP_MESSAGE_COUNT_MAX } from '../../protocol/pop/pop-headers.ts'
 import { RetryKind, storedTopicOf } from '../../protocol/pop/retry-topics.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
@@ -30,7 +29,7 @@ const PERCENT = 100
 const RETRY_KINDS = [RetryKind.V1, RetryKind.V2]
 
 export interface PopAdmissionParts extends ConsumableParts {
-  readonly store: Pick<ThreadedStore, 'isLight' | 'maxQueueOffset'>
+  readonly store: Pick<Store, 'isLight' | 'maxQueueOffset'>
   readonly deletions: Pick<TopicDeletions, 'isPending'>
   /** The group, if a controller elects its master. */
   readonly member?: { readonly isTakingProgress: boolean } | undefined

@@ -2,8 +2,7 @@
 
 import { toError } from '../../../engine/base/realms.ts'
 import { createRecordView, readRecord } from '../../../engine/format/record-decoder.ts'
-import type { MessageFilter } from '../../../engine/read/message-filter.ts'
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import type { MessageFilter, Store } from '../../../workers/store/store.ts'
 import { RetryKind } from '../../protocol/pop/retry-topics.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { BrokerError } from '../base/broker-error.ts'
@@ -54,7 +53,7 @@ const DELIVERED_ONCE: History = { attempts: 1, abandonedCount: 0 }
 const view = createRecordView()
 
 export interface PopAttemptParts {
-  readonly store: ThreadedStore
+  readonly store: Store
   readonly config: Pick<BrokerConfig, 'popDeadLetterEnable' | 'popInFlightMessagesMax'>
   readonly groups: Pick<SubscriptionGroups, 'get'>
   readonly groupTopics: Pick<GroupTopics, 'noteUse'>
@@ -194,7 +193,7 @@ export class PopAttempt implements PopResult, LightAttempt {
       this.#failure ??= toError(error)
     }
     this.remainingCount += tail.nextQueueOffset - queue.nextOffset
-    if (queue.nextOffset === tail.nextQueueOffset) store.follow(tail)
+    if (queue.nextOffset === tail.nextQueueOffset) store.followQueue(tail.topic, tail.queueId)
   }
 
   /**

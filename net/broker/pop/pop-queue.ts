@@ -5,7 +5,7 @@
  *                             ▲ committed offset     ▲ nextOffset
  */
 import { countedNameOf } from '../../../engine/format/light-names.ts'
-import type { KnownStream } from '../../../workers/streams/light-queues.ts'
+import type { KnownStream } from '../../../workers/store/store.ts'
 import { type RetryKind, storedTopicOf } from '../../protocol/pop/retry-topics.ts'
 import { offsetKeyOf } from '../offsets/consumer-offsets.ts'
 import type { PopProgress } from '../offsets/pop-table.ts'

@@ -4,7 +4,7 @@
  */
 import type { Logger } from '../../../engine/base/logger.ts'
 import { type Clock, performance, systemClock } from '../../../engine/base/real-timers.ts'
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import type { Store } from '../../../workers/store/store.ts'
 import {
   poppedTopicOf,
   RetryKind,
@@ -37,8 +37,7 @@ const LOOKS_PER_QUEUE = 4
 
 export interface PopQueuesParts {
   readonly clock: Clock
-  readonly store: FirstMessageStore &
-    Pick<ThreadedStore, 'maxQueueOffset' | 'tail' | 'light' | 'isLight'>
+  readonly store: FirstMessageStore & Pick<Store, 'maxQueueOffset' | 'tail' | 'light' | 'isLight'>
   readonly offsets: ConsumerOffsets
   readonly groupTopics: Pick<GroupTopics, 'startOf'>
   readonly topics: Pick<TopicConfigs, 'find'>
@@ -102,7 +101,7 @@ export class PopQueues implements QueueOwner {
         continue
       }
       // A promotion does not wait for a rebuild of the light queues.
-      const isEndKnown = !store.isLight(storedTopic) || store.light!.isReady
+      const isEndKnown = store.reads.isReady(storedTopic)
       const endOffset = isEndKnown
         ? store.maxQueueOffset(storedTopic, queueId)
         : Number.MAX_SAFE_INTEGER
@@ -183,7 +182,7 @@ export class PopQueues implements QueueOwner {
     const { group, member, queueId } = name
     if (member !== undefined) {
       // The queue was added after the member.
-      const first = this.#parts.store.minQueueOffset(name.topic, queueId)
+      const first = this.#parts.store.reads.minOffsetSync(name.topic, queueId)
       return this.#add(name, progressAt(Math.max(0, first)))
     }
     if (startAt === 'last' && !this.#parts.store.isLight(name.topic)) this.#startNewGroup(name)
@@ -203,7 +202,9 @@ export class PopQueues implements QueueOwner {
   openLight(name: QueueName): PopQueue | undefined {
     const known = this.find(name)
     if (known !== undefined) return known
-    return this.#parts.store.light!.maxOffset(name.topic) > 0 ? this.open(name, 'first') : undefined
+    return this.#parts.store.maxQueueOffset(name.topic, 0) > 0
+      ? this.open(name, 'first')
+      : undefined
   }
 
   /** Where a group continues in a queue. Without an offset, that is the first message. */
@@ -216,7 +217,7 @@ export class PopQueues implements QueueOwner {
     const committed = offsets.get(group, storedTopic, queueId)
     const end = store.maxQueueOffset(storedTopic, queueId)
     if (committed >= 0) return Math.min(committed, end)
-    return Math.max(0, store.minQueueOffset(storedTopic, queueId))
+    return Math.max(0, store.reads.minOffsetSync(storedTopic, queueId))
   }
 
   /**
@@ -228,11 +229,11 @@ export class PopQueues implements QueueOwner {
     let isDone = true
     for (const queue of this.active) {
       const { storedTopic, queueId } = queue
-      const isLoading = queue.isLight
-        ? store.light?.isReady !== true
-        : store.reads.findMinOffset(store.readableQueue(storedTopic, queueId)) instanceof Promise
+      const isLoading =
+        !store.reads.isReady(storedTopic) ||
+        store.reads.loadMinOffset(storedTopic, queueId) instanceof Promise
       if (isLoading) isDone = false
-      else queue.dropBefore(store.minQueueOffset(storedTopic, queueId))
+      else queue.dropBefore(store.reads.minOffsetSync(storedTopic, queueId))
       if (queue.isLocking && queue.inFlightCount === 0) this.#parts.onUnlocked(queue)
     }
     return isDone
@@ -312,7 +313,7 @@ export class PopQueues implements QueueOwner {
     if (offsets.queuesOf(group, topic).size > 0) return
     const queueCount = topics.find(topic)?.config.readQueueNums ?? 0
     for (let queueId = 0; queueId < queueCount; queueId += 1) {
-      const first = Math.max(0, store.minQueueOffset(topic, queueId))
+      const first = Math.max(0, store.reads.minOffsetSync(topic, queueId))
       const start = groupTopics.startOf(offsetKeyOf(topic, group), queueId)
       const last = Math.max(first, (start ?? store.maxQueueOffset(topic, queueId)) - 1)
       const offset = hasFirstMessage(store, topic, queueId) ? 0 : last

@@ -262,7 +262,7 @@ export class PopService implements PopOperations, Capability {
     const { queues, store } = this.#parts
     const endOffset = store.maxQueueOffset(name, 0)
     if (endOffset === 0) return
-    const nearest = Math.max(store.minQueueOffset(name, 0), Math.min(offset, endOffset))
+    const nearest = Math.max(store.reads.minOffsetSync(name, 0), Math.min(offset, endOffset))
     queues.moveGroup(lightSourceOf(group, name), nearest)
     this.onLightReadable?.(name, group, false)
   }

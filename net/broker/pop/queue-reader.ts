@@ -7,11 +7,13 @@ import { setImmediate } from '../../../engine/base/real-timers.ts'
 import { toError } from '../../../engine/base/realms.ts'
 import { readInt32 } from '../../../engine/format/big-endian.ts'
 import { RECORD_MIN_BYTES, RECORD_SIZE_AT } from '../../../engine/format/record-format.ts'
-import { copyOf } from '../../../engine/read/log-span.ts'
-import { createQueueRecords } from '../../../engine/read/queue-records.ts'
-import type { GetRequest } from '../../../engine/read/resident-reader.ts'
-import { type StoreReader } from '../../../workers/read/store-reader.ts'
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import {
+  copyOf,
+  createQueueRecords,
+  type GetRequest,
+  type Reads,
+  type Store,
+} from '../../../workers/store/store.ts'
 import type { StuckQueues } from '../polling/stuck-queues.ts'
 import { type Reader, readerNameOf } from '../subscriptions/reader-name.ts'
 import type { PopQueue } from './pop-queue.ts'
@@ -33,10 +35,10 @@ export interface QueueRead {
 }
 
 export class QueueReader {
-  readonly #store: ThreadedStore
+  readonly #store: Store
   readonly #stuck: StuckQueues
   readonly #onReadable: OnReadable
-  readonly #reader: StoreReader
+  readonly #reader: Reads
   readonly #records = createQueueRecords()
   /** Readers with a read in progress. If it has failed, its error for the pops that waited. */
   readonly #reading = new Map<object, Error | undefined>()
@@ -44,7 +46,7 @@ export class QueueReader {
   readonly #unbuilt: Readers = new Map()
   readonly #soon: Readers = new Map()
 
-  constructor(store: ThreadedStore, stuck: StuckQueues, onReadable: OnReadable) {
+  constructor(store: Store, stuck: StuckQueues, onReadable: OnReadable) {
     this.#stuck = stuck
     this.#store = store
     this.#reader = store.reads

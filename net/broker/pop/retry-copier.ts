@@ -9,7 +9,7 @@ import { encodeProperties } from '../../../engine/format/properties-codec.ts'
 import { createRecordView, readRecord } from '../../../engine/format/record-decoder.ts'
 import type { RecordSource } from '../../../engine/format/record-encoder.ts'
 import { type StoredMessage, toStoredMessage } from '../../../engine/format/stored-message.ts'
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import type { Store } from '../../../workers/store/store.ts'
 import {
   ABANDONED_PROPERTY,
   ORIGIN_TIME_PROPERTY,
@@ -52,7 +52,7 @@ const ADDED_PROPERTIES = [
 
 export interface RetryCopierParts {
   readonly config: PopRetryTopicParts['config'] & Pick<BrokerConfig, 'popDeadLetterEnable'>
-  readonly store: ThreadedStore
+  readonly store: Store
   readonly topics: TopicConfigs
   readonly newTopics: NewTopics
   readonly groups: SubscriptionGroups
@@ -103,8 +103,7 @@ export class RetryCopier {
   /** Whether the message has to be downloaded from a tier. */
   isInHistory({ storedTopic, queueId }: PopQueue, { queueOffset }: Delivery): boolean {
     const { store } = this.#parts
-    if (store.tier === undefined) return false
-    return store.reads.isInHistory(store.readableQueue(storedTopic, queueId), queueOffset)
+    return store.reads.isInTierSync(storedTopic, queueId, queueOffset)
   }
 
   /**

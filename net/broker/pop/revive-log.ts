@@ -11,7 +11,7 @@ import type { Logger } from '../../../engine/base/logger.ts'
 import { nextTurn } from '../../../engine/base/real-timers.ts'
 import { PropertyName } from '../../../engine/format/message-const.ts'
 import { messagesIn, type StoredMessage } from '../../../engine/format/stored-message.ts'
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import type { Store } from '../../../workers/store/store.ts'
 import { ProtocolError } from '../../protocol/errors.ts'
 import { decodeBody, type ShapeOf } from '../../protocol/json-shape.ts'
 import { poppedTopicOf, RetryKind, retryKindOf } from '../../protocol/pop/retry-topics.ts'
@@ -43,7 +43,7 @@ const EXPIRED = {
 }
 
 export interface ReviveLogParts {
-  readonly store: ThreadedStore
+  readonly store: Store
   readonly topics: TopicConfigs
   readonly groups: SubscriptionGroups
   readonly offsets: ConsumerOffsets

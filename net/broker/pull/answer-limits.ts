@@ -1,4 +1,4 @@
-import type { AnswerLimits } from '../../../engine/read/answer-limits.ts'
+import type { AnswerLimits } from '../../../workers/store/store.ts'
 import { RESPONSE_RECORDS_BYTES_MAX } from '../../remoting/frame-format.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 

@@ -1,6 +1,6 @@
 /** Checks pulls and finds their filters (PullMessageProcessor.processRequest). */
 import { performance } from '../../../engine/base/real-timers.ts'
-import type { MessageFilter } from '../../../engine/read/message-filter.ts'
+import type { MessageFilter } from '../../../workers/store/store.ts'
 import type { SubscriptionData } from '../../protocol/heartbeat.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { BrokerError } from '../base/broker-error.ts'

@@ -2,15 +2,17 @@
 
 import { describeError, systemErrorCode } from '../../../engine/base/errors.ts'
 import { countedNameOf } from '../../../engine/format/light-names.ts'
-import { GetStatus } from '../../../engine/read/get-status.ts'
 import {
   createQueueRecords,
+  type GetRequest,
+  GetStatus,
+  type NowOrLater,
   type QueueRecords,
   type ReadStatus,
-} from '../../../engine/read/queue-records.ts'
-import type { GetRequest } from '../../../engine/read/resident-reader.ts'
-import type { NowOrLater, StoreReader } from '../../../workers/read/store-reader.ts'
-import type { StoreListener, ThreadedStore } from '../../../workers/store/threaded-store.ts'
+  type Reads,
+  type Store,
+  type StoreListener,
+} from '../../../workers/store/store.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import type { RequestScanner } from '../../protocol/scanner/request-scanner.ts'
@@ -53,7 +55,7 @@ const READ_WAIT_MS = 20_000
 const LIMIT_WAIT_MS = 1_000
 
 export interface PullParts {
-  readonly store: ThreadedStore
+  readonly store: Store
   readonly config: BrokerConfig
   readonly admission: PullAdmission
   readonly positions: Pick<ConsumerPositions, 'accept' | 'isReset' | 'placeOf' | 'noteDelivered'>
@@ -78,7 +80,7 @@ export class PullHandler implements PullServer, StoreListener, Capability {
   ])
   readonly #parts: PullParts
   readonly #scanner: PullScanner | undefined
-  readonly #reader: StoreReader
+  readonly #reader: Reads
   readonly #records = createQueueRecords()
   /** The pull for which `#records` were found, if a write woke it, and the number of that write. */
   #foundFor: Pull | undefined
@@ -186,7 +188,7 @@ export class PullHandler implements PullServer, StoreListener, Capability {
 
   #noRecords({ topic, queueId }: Pull, status: ReadStatus, nextBeginOffset: number): QueueRecords {
     const { store } = this.#parts
-    const minOffset = store.minQueueOffset(topic, queueId)
+    const minOffset = store.reads.minOffsetSync(topic, queueId)
     const maxOffset = store.maxQueueOffset(topic, queueId)
     return { ...createQueueRecords(), status, nextBeginOffset, minOffset, maxOffset }
   }
@@ -301,8 +303,7 @@ export class PullHandler implements PullServer, StoreListener, Capability {
     const { polls, store } = this.#parts
     if (pull.endMs === 0) pull.endMs = deadlineAfter(waitMs)
     const { offset, queueId, topic } = pull
-    const tail = store.isLight(topic) ? undefined : store.tail(topic, queueId)
-    if (tail !== undefined) store.follow(tail)
+    const tail = store.followQueue(topic, queueId)
     const endOffset = tail?.nextQueueOffset ?? store.maxQueueOffset(topic, queueId)
     polls.park(pull, pull.endMs)
     // The write wakes it. It is answered from the log then, before reput has built the unit.

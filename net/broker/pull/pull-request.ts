@@ -1,4 +1,4 @@
-import type { MessageFilter } from '../../../engine/read/message-filter.ts'
+import type { MessageFilter } from '../../../workers/store/store.ts'
 import { PULL_SYS_FLAG } from '../../protocol/pull-message.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import type { Connection } from '../../remoting/connection.ts'

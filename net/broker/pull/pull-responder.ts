@@ -2,9 +2,13 @@
  * Answers pulls. The header is built in the connection's buffer, and records are sent from the
  * store's memory.
  */
-import { GetStatus } from '../../../engine/read/get-status.ts'
-import type { QueueRecords, ReadStatus } from '../../../engine/read/queue-records.ts'
-import type { Leases } from '../../../workers/read/leases.ts'
+
+import {
+  GetStatus,
+  type Leases,
+  type QueueRecords,
+  type ReadStatus,
+} from '../../../workers/store/store.ts'
 import {
   buildPullResponseHead,
   PULL_RESPONSE_HEAD_BYTES_MAX,

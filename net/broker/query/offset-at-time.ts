@@ -1,5 +1,4 @@
-import { offsetByTime } from '../../../workers/read/queue-times.ts'
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import type { Store } from '../../../workers/store/store.ts'
 import { whenCaughtUp } from '../base/reput-wait.ts'
 
 /**
@@ -8,21 +7,11 @@ import { whenCaughtUp } from '../base/reput-wait.ts'
  * for.
  */
 export async function offsetAtTime(
-  store: ThreadedStore,
+  store: Store,
   queue: { readonly topic: string; readonly queueId: number },
   timestampMs: number,
   boundary: 'lower' | 'upper' = 'lower',
 ): Promise<number> {
-  const { topic, queueId } = queue
   await whenCaughtUp(store)
-  if (store.isLight(topic)) {
-    if (boundary === 'lower') return store.light!.offsetAt(topic, timestampMs)
-    return Math.max(0, (await store.light!.offsetAt(topic, timestampMs + 1)) - 1)
-  }
-  return offsetByTime(store, store.readableQueue(topic, queueId), {
-    minOffset: await store.reads.readMinOffset(topic, queueId),
-    endOffset: store.maxQueueOffset(topic, queueId),
-    timestampMs,
-    boundary,
-  })
+  return store.offsetAtTime(queue, timestampMs, boundary)
 }

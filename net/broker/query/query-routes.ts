@@ -6,8 +6,7 @@ import { nextTurn } from '../../../engine/base/real-timers.ts'
 import { indexKeyHash, indexTagHash } from '../../../engine/format/index-format.ts'
 import { lightNameOf } from '../../../engine/format/light-names.ts'
 import { decodeMessage } from '../../../engine/format/stored-message.ts'
-import type { QueueRequest } from '../../../workers/read/store-reader.ts'
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import type { QueueRequest, Store } from '../../../workers/store/store.ts'
 import { decodeHeader, encodeHeaderFields } from '../../protocol/header-table.ts'
 import {
   GetEarliestMsgStoretimeRequestHeader,
@@ -39,8 +38,8 @@ import { whenCaughtUp } from '../base/reput-wait.ts'
 import type { Route } from '../base/routes.ts'
 import type { ConsumerPositions } from '../offsets/consumer-positions.ts'
 import { isQueueOf } from '../topics/queue-ids.ts'
+import type { TopicConfigs } from '../topics/topic-configs.ts'
 import { offsetAtTime } from './offset-at-time.ts'
-import { type QueueUnitParts, queryQueueUnits } from './queue-unit-query.ts'
 
 /** Most messages of a query by unique key (`defaultQueryMaxNum`). */
 const UNIQUE_KEY_COUNT_MAX = 32
@@ -49,7 +48,9 @@ const QUERY_COUNT_MAX = 64
 const INDEX_TYPE_TAG = 'T'
 const NOT_FOUND = -1
 
-export interface QueryRouteParts extends QueueUnitParts {
+export interface QueryRouteParts {
+  readonly store: Store
+  readonly topics: TopicConfigs
   readonly guard: Pick<AccessGuard, 'readable'>
   readonly positions: Pick<ConsumerPositions, 'noteTold'>
 }
@@ -74,7 +75,6 @@ export function queryRoutes(parts: QueryRouteParts): readonly Route[] {
     [RequestCode.GET_MAX_OFFSET, (request, connection) => maxOffset(parts, request, connection)],
     [RequestCode.GET_MIN_OFFSET, (request) => minOffset(parts, request)],
     [RequestCode.GET_EARLIEST_MSG_STORETIME, (request) => earliestTime(parts, request)],
-    [RequestCode.QUERY_CONSUME_QUEUE, (request) => queryQueueUnits(parts, request)],
   ]
 }
 
@@ -201,8 +201,7 @@ async function minOffset(
   if (!hasQueue(parts, topic, queueId)) return offsetResponse(request, 0)
   const { store } = parts
   // Java's batch queue has no minimum before its first message (BatchConsumeQueue).
-  const isUnused =
-    !store.isLight(topic) && store.keepsBatches(topic) && store.maxQueueOffset(topic, queueId) === 0
+  const isUnused = store.keepsBatches(topic) && store.maxQueueOffset(topic, queueId) === 0
   return offsetResponse(
     request,
     isUnused ? NOT_FOUND : await store.reads.readMinOffset(topic, queueId),
@@ -221,11 +220,7 @@ async function earliestTime(
   return createResponse(request, ResponseCode.SUCCESS, { extFields })
 }
 
-async function earliestTimestampMs(
-  store: ThreadedStore,
-  topic: string,
-  queueId: number,
-): Promise<number> {
+async function earliestTimestampMs(store: Store, topic: string, queueId: number): Promise<number> {
   const queueOffset = await store.reads.readMinOffset(topic, queueId)
   const request: QueueRequest = { queueOffset, messageCountMax: 1, skipsHidden: true }
   const found = await store.read(topic, queueId, request)

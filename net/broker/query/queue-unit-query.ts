@@ -12,10 +12,12 @@ import {
   QueryConsumeQueueRequestHeader,
   QueryConsumeQueueResponseBody,
 } from '../../protocol/query-consume-queue.ts'
+import { RequestCode } from '../../protocol/request-code.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { createResponse, type RemotingCommand } from '../../remoting/remoting-command.ts'
 import { BrokerError } from '../base/broker-error.ts'
 import { whenCaughtUp } from '../base/reput-wait.ts'
+import type { Route } from '../base/routes.ts'
 import type { ConsumerFilters } from '../filter/consumer-filters.ts'
 import { isTagType, tagFilterOf } from '../filter/filter-expression.ts'
 import { isQueueOf } from '../topics/queue-ids.ts'
@@ -33,7 +35,11 @@ export interface QueueUnitParts {
   readonly filters: Pick<ConsumerFilters, 'get'>
 }
 
-export async function queryQueueUnits(
+export function queueUnitRoutes(parts: QueueUnitParts): readonly Route[] {
+  return [[RequestCode.QUERY_CONSUME_QUEUE, (request) => queryQueueUnits(parts, request)]]
+}
+
+async function queryQueueUnits(
   parts: QueueUnitParts,
   request: RemotingCommand,
 ): Promise<RemotingCommand> {
@@ -43,7 +49,7 @@ export async function queryQueueUnits(
   if (!isQueueOf(store, topics.find(topic), queueId)) {
     throw new BrokerError(ResponseCode.SYSTEM_ERROR, `topic ${topic} has no queue ${queueId}`)
   }
-  const minQueueIndex = store.minQueueOffset(topic, queueId)
+  const minQueueIndex = store.reads.minOffsetSync(topic, queueId)
   const maxQueueIndex = store.maxQueueOffset(topic, queueId)
   const isThere = index >= minQueueIndex && index < maxQueueIndex
   const unitCount = Math.min(count, UNIT_COUNT_MAX, maxQueueIndex - index)

@@ -59,7 +59,7 @@ async function oneQueue(
   if (offset === OFFSET_UNSET) {
     return new Map([[queueId, await resetTarget(store, name, queueId, timestamp)]])
   }
-  const least = store.minQueueOffset(name, queueId)
+  const least = store.reads.minOffsetSync(name, queueId)
   const most = store.maxQueueOffset(name, queueId)
   if (offset < Math.max(0, least) || offset > most + 1) {
     throw refusal(`offset ${offset} is outside the queue, which has ${least} to ${most}`)

@@ -1,5 +1,5 @@
 import type { Logger } from '../../../engine/base/logger.ts'
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import type { Store } from '../../../workers/store/store.ts'
 import type { ResetOffsetBody, ResetOffsetRequestHeader } from '../../protocol/reset-offset.ts'
 import type { ClientRegistry } from '../clients/client-registry.ts'
 import { type ConsumerOffsets, OFFSET_UNKNOWN } from '../offsets/consumer-offsets.ts'
@@ -14,7 +14,7 @@ import type { TopicConfigs } from '../topics/topic-configs.ts'
 
 export interface ResetParts {
   readonly config: Pick<BrokerConfig, 'brokerName' | 'useServerSideResetOffset'>
-  readonly store: ThreadedStore
+  readonly store: Store
   readonly topics: TopicConfigs
   readonly groups: SubscriptionGroups
   readonly offsets: ConsumerOffsets
@@ -31,7 +31,7 @@ export type QueueOffsets = ResetOffsetBody['offsetTable']
 
 /** The offset of a queue at a time, or the end of the queue for a negative time. */
 export function resetTarget(
-  store: ThreadedStore,
+  store: Store,
   topic: string,
   queueId: number,
   timestampMs: number,

@@ -97,7 +97,7 @@ function correctionOffsets(parts: ResetParts, request: RemotingCommand): Remotin
     if (leftOut.has(group)) continue
     for (const [queueId, offset] of offsets.queuesOf(group, topic)) {
       if (topics.find(topic)?.hasQueue(queueId) !== true) continue
-      if (offset < store.minQueueOffset(topic, queueId)) continue
+      if (offset < store.reads.minOffsetSync(topic, queueId)) continue
       least.set(queueId, Math.min(offset, least.get(queueId) ?? offset))
     }
   }

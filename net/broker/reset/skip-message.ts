@@ -10,7 +10,7 @@
 import { nextTurn } from '../../../engine/base/real-timers.ts'
 import { PropertyName } from '../../../engine/format/message-const.ts'
 import { decodeMessage } from '../../../engine/format/stored-message.ts'
-import type { MessageFilter } from '../../../engine/read/message-filter.ts'
+import type { MessageFilter } from '../../../workers/store/store.ts'
 import { decodeHeader, type HeaderOf } from '../../protocol/header-table.ts'
 import { encodeBody } from '../../protocol/json-shape.ts'
 import { poppedTopicOf, RetryKind } from '../../protocol/pop/retry-topics.ts'
@@ -114,7 +114,7 @@ async function nextMessage(
   const filter = isInFlight ? undefined : filterOf(parts, asked)
   let queueOffset = Math.max(
     offsets.get(group, topic, queueId),
-    store.minQueueOffset(topic, queueId),
+    store.reads.minOffsetSync(topic, queueId),
   )
   for (;;) {
     const read = await store.read(topic, queueId, { queueOffset, messageCountMax: 1, filter })

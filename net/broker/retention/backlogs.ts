@@ -1,8 +1,6 @@
 /** Finds and counts the messages that groups have not consumed. */
 import { nextTurn, performance } from '../../../engine/base/real-timers.ts'
-import type { ReadableQueue } from '../../../engine/queue/readable-queue.ts'
-import { type NowOrLater } from '../../../workers/read/store-reader.ts'
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import type { NowOrLater, QueueKey, Store } from '../../../workers/store/store.ts'
 import type { ClientRegistry } from '../clients/client-registry.ts'
 import {
   type ConsumerOffsets,
@@ -24,7 +22,7 @@ const SLICE_MS = 2
 /** Queues whose files are loaded at the same time. */
 const LOADING_COUNT_MAX = 64
 
-type EndOf = (queue: ReadableQueue) => NowOrLater<number>
+type EndOf = (queue: QueueKey) => NowOrLater<number>
 
 /** A range of a queue in which a group was behind when it was found. */
 export interface Backlog extends GroupQueue {
@@ -32,7 +30,7 @@ export interface Backlog extends GroupQueue {
 }
 
 export interface BacklogsParts {
-  readonly store: ThreadedStore
+  readonly store: Store
   readonly topics: Pick<TopicConfigs, 'find'>
   readonly groups: Pick<SubscriptionGroups, 'get'>
   readonly groupTopics: GroupTopics
@@ -75,7 +73,7 @@ export class Backlogs {
 
   *#search(endOf: EndOf): Generator<Promise<unknown>, Backlog[]> {
     const { groupTopics, store } = this.#parts
-    const ends = new Map<object, NowOrLater<number>>()
+    const ends = new Map<QueueKey, NowOrLater<number>>()
     const found: Backlog[] = []
     const loading: Promise<void>[] = []
     const failures: unknown[] = []
@@ -90,14 +88,14 @@ export class Backlogs {
       for (const queueId of queueIdsOf(store, this.#topicOf(group, topic))) {
         const offset = groupTopics.neededOffset(group, topic, queueId)
         if (offset === OFFSET_UNKNOWN || offset >= store.maxQueueOffset(topic, queueId)) continue
-        const queue = store.readableQueue(topic, queueId)
+        const queue = store.tail(topic, queueId)
         const end = ends.get(queue) ?? endOf(queue)
         ends.set(queue, end)
         const note = (endOffset: number): NowOrLater<unknown> => {
           if (offset >= endOffset) return undefined
           found.push({ group, topic, queueId, endOffset })
           // So that counting the backlog later reads no file.
-          return store.reads.findMinOffset(queue)
+          return store.reads.loadMinOffset(topic, queueId)
         }
         const noted = end instanceof Promise ? end.then(note) : note(end)
         if (noted instanceof Promise) loading.push(noted.catch((error) => failures.push(error)))
@@ -116,7 +114,7 @@ export class Backlogs {
     const committed = groupTopics.neededOffset(group, topic, queueId)
     if (committed === OFFSET_UNKNOWN || committed >= endOffset) return false
     const end = Math.min(endOffset, store.maxQueueOffset(topic, queueId))
-    return Math.max(committed, store.minQueueOffset(topic, queueId)) < end
+    return Math.max(committed, store.reads.minOffsetSync(topic, queueId)) < end
   }
 
   /**
@@ -130,7 +128,7 @@ export class Backlogs {
     if (committed === OFFSET_UNKNOWN || committed >= backlog.endOffset) return 0
     if (!this.isRead(backlog)) return 0
     const connected = clients.consumerGroup(group)
-    const start = Math.max(committed, fromOffset ?? store.minQueueOffset(topic, queueId))
+    const start = Math.max(committed, fromOffset ?? store.reads.minOffsetSync(topic, queueId))
     const end = Math.min(backlog.endOffset, store.maxQueueOffset(topic, queueId))
     const popped = offsets.popped.get(offsetKeyOf(topic, group), queueId)
     if (popped === undefined) {

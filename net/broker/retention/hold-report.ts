@@ -6,8 +6,7 @@
 import { join } from 'node:path'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { pathExists } from '../../../engine/base/path-exists.ts'
-import { describeHold } from '../../../workers/retention/holds.ts'
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import { describeHold, type Store } from '../../../workers/store/store.ts'
 import { LOG_HOLDS } from '../../metrics/series.ts'
 import type { SnapshotWriter } from '../../metrics/snapshot-writer.ts'
 import { type HealthCheck, passing } from '../../protocol/health.ts'
@@ -21,7 +20,7 @@ import type { Table } from '../base/table.ts'
 const BRIEF_MS = 10_000
 
 export interface HoldReportParts {
-  readonly store: Pick<ThreadedStore, 'holds' | 'layout'>
+  readonly store: Pick<Store, 'holds' | 'layout'>
   readonly logger: Logger
 }
 

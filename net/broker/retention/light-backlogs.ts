@@ -13,8 +13,7 @@ import { countedNameOf, LIGHT_PREFIX } from '../../../engine/format/light-names.
 import { LIGHT_TOPIC } from '../../../engine/stream/stream-names.ts'
 import { UNIT_BYTES } from '../../../engine/stream/unit-files.ts'
 import { unlessExpired } from '../../../workers/read/memory-look-up.ts'
-import type { DeletionCause, Holder, SegmentRange } from '../../../workers/retention/holds.ts'
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import type { DeletionCause, Holder, SegmentRange, Store } from '../../../workers/store/store.ts'
 import type { StoreStreams } from '../../../workers/streams/store-streams.ts'
 import { type ConsumerOffsets, offsetKeyOf } from '../offsets/consumer-offsets.ts'
 import type { GroupTopics } from '../offsets/group-topics.ts'
@@ -45,7 +44,7 @@ export interface LightBacklog extends GroupQueue {
 }
 
 export interface LightBacklogsParts {
-  readonly store: ThreadedStore
+  readonly store: Store
   readonly config: Pick<BrokerConfig, 'keepUnconsumedMessages'>
   readonly topics: Pick<TopicConfigs, 'dataVersion' | 'find'>
   readonly groups: SubscriptionGroups
@@ -205,7 +204,7 @@ export class LightBacklogs {
     if (store.reads.expiry?.concerns(topic) !== true) return false
     const endOf = await store.reads.offsetsAt(this.#edgeOffset)
     for (const queueId of queueIdsOf(store, topics.find(topic))) {
-      const endOffset = await endOf(store.readableQueue(topic, queueId))
+      const endOffset = await endOf({ topic, queueId })
       if (endOffset > (await store.reads.readMinOffset(topic, queueId))) return false
     }
     return true

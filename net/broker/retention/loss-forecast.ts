@@ -8,7 +8,7 @@ import { describeError } from '../../../engine/base/errors.ts'
 import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { performance } from '../../../engine/base/real-timers.ts'
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import type { Store } from '../../../workers/store/store.ts'
 import { type ConsumerOffsets, offsetKeyOf, topicAndGroup } from '../offsets/consumer-offsets.ts'
 import type { GroupTopics } from '../offsets/group-topics.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
@@ -26,7 +26,7 @@ const GAP_MS_MAX = 60_000
 const SEARCH_GAP_MS = 10 * 60_000
 
 export interface LossForecastParts {
-  readonly store: ThreadedStore
+  readonly store: Store
   readonly config: Pick<BrokerConfig, 'keepUnconsumedMessages'>
   readonly offsets: ConsumerOffsets
   readonly groupTopics: Pick<GroupTopics, 'journal'>

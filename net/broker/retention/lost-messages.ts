@@ -8,7 +8,7 @@
 import type { Logger } from '../../../engine/base/logger.ts'
 import { performance } from '../../../engine/base/real-timers.ts'
 import { LIGHT_PREFIX } from '../../../engine/format/light-names.ts'
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import type { Store } from '../../../workers/store/store.ts'
 import { int64, numberMap, object, textMap } from '../../protocol/json-shape.ts'
 import { ProgressMap } from '../base/progress-map.ts'
 import { offsetKeyOf, topicAndGroup } from '../offsets/consumer-offsets.ts'
@@ -58,7 +58,7 @@ const LossEntry = object<Losses>({
 })
 
 export class LostMessages extends ProgressMap<Losses> {
-  readonly #store: ThreadedStore
+  readonly #store: Store
   readonly #logger: Logger
   /** When each entry was last logged, by `performance.now()`. */
   readonly #reportedMs = new Map<string, number>()
@@ -66,7 +66,7 @@ export class LostMessages extends ProgressMap<Losses> {
   readonly #unreported = new Map<string, { count: number; reason: LossReason }>()
 
   /** @throws {ConfigFileError} `BROKER_TABLE_UNREADABLE` */
-  constructor(store: ThreadedStore, logger: Logger) {
+  constructor(store: Store, logger: Logger) {
     super(store.layout.work, 'lost-messages', LossEntry, logger)
     this.#store = store
     this.#logger = logger

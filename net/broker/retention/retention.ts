@@ -7,8 +7,12 @@ import { describeError } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { SECOND_MS } from '../../../engine/base/units.ts'
 import { countedNameOf, LIGHT_PREFIX } from '../../../engine/format/light-names.ts'
-import type { RetentionDecision } from '../../../engine/store/retention.ts'
-import type { DeletionCause, Holder, SegmentRange } from '../../../workers/retention/holds.ts'
+import type {
+  DeletionCause,
+  Holder,
+  RetentionDecision,
+  SegmentRange,
+} from '../../../workers/store/store.ts'
 import { LAST_LOSSES, LOSS_RISKS, LOSSES } from '../../metrics/series.ts'
 import type { SnapshotWriter } from '../../metrics/snapshot-writer.ts'
 import type { OffsetWrapper } from '../../protocol/topic-stats.ts'
@@ -24,7 +28,7 @@ import { LightLosses, type LightLossesParts } from './light-losses.ts'
 import { LossForecast } from './loss-forecast.ts'
 import { type GroupQueue, type LossReason, LostMessages } from './lost-messages.ts'
 import { SegmentGuard } from './segment-guard.ts'
-import { TopicLifetimes } from './topic-lifetimes.ts'
+import { TopicLifetimes, type TopicLifetimesParts } from './topic-lifetimes.ts'
 
 const REASONS: Readonly<Record<DeletionCause, LossReason>> = {
   age: 'age',
@@ -38,6 +42,7 @@ const REASONS: Readonly<Record<DeletionCause, LossReason>> = {
 export interface RetentionParts extends BacklogsParts {
   readonly config: Pick<BrokerConfig, 'keepUnconsumedMessages'>
   readonly durability: LightLossesParts['durability']
+  readonly openExpiry: TopicLifetimesParts['openExpiry']
   readonly topics: TopicConfigs
   readonly groups: SubscriptionGroups
   readonly logger: Logger
@@ -134,7 +139,11 @@ export class Retention implements Capability, Holder {
   onDeleting(cause: DeletionCause): void {
     const { store } = this.#parts
     for (const backlog of this.#segments.take()) {
-      this.#count(backlog, store.minQueueOffset(backlog.topic, backlog.queueId), REASONS[cause])
+      this.#count(
+        backlog,
+        store.reads.minOffsetSync(backlog.topic, backlog.queueId),
+        REASONS[cause],
+      )
     }
     this.#losses.report()
   }
@@ -181,7 +190,7 @@ export class Retention implements Capability, Holder {
       : OFFSET_UNKNOWN
     return {
       atRiskCount,
-      isOvertaken: lost && needed >= 0 && needed < store.minQueueOffset(topic, queueId),
+      isOvertaken: lost && needed >= 0 && needed < store.reads.minOffsetSync(topic, queueId),
       keptCount: this.#forecast.keptCountOf(queue) || undefined,
       lostAgoMs: lost && Math.max(0, store.log.clock() - lost.lastMs),
       lostCount: lost?.count ?? 0,

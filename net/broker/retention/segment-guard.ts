@@ -6,7 +6,7 @@ import { describeError } from '../../../engine/base/errors.ts'
 import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { performance } from '../../../engine/base/real-timers.ts'
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import type { Store } from '../../../workers/store/store.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 import type { Backlog, Backlogs } from './backlogs.ts'
 import type { GroupQueue } from './lost-messages.ts'
@@ -16,7 +16,7 @@ const VALID_MS = 1_000
 const NAMED_COUNT_MAX = 3
 
 export interface SegmentGuardParts {
-  readonly store: ThreadedStore
+  readonly store: Store
   readonly config: Pick<BrokerConfig, 'keepUnconsumedMessages'>
   readonly backlogs: Backlogs
   readonly logger: Logger

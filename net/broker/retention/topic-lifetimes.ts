@@ -2,8 +2,7 @@
 import { describeError } from '../../../engine/base/errors.ts'
 import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
-import { type OnExpiring, TopicExpiry } from '../../../workers/retention/topic-expiry.ts'
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import type { OnExpiring, Store, TopicExpiry } from '../../../workers/store/store.ts'
 import { lifetimeMsOf } from '../../protocol/reserve-time.ts'
 import type { GroupTopics } from '../offsets/group-topics.ts'
 import { queueIdsOf } from '../topics/queue-ids.ts'
@@ -15,7 +14,8 @@ const SWEEP_COUNT_MAX = 1_000
 const SWEEP_GAP_MS_MAX = 60_000
 
 export interface TopicLifetimesParts {
-  readonly store: ThreadedStore
+  readonly store: Store
+  readonly openExpiry: (onExpiring: OnExpiring) => TopicExpiry
   readonly topics: Pick<TopicConfigs, 'find' | 'values'>
   readonly groupTopics: Pick<GroupTopics, 'neededOffset' | 'groupsOf'>
   readonly logger: Logger
@@ -40,7 +40,7 @@ export class TopicLifetimes {
 
   constructor(parts: TopicLifetimesParts, onExpiring: OnExpiring) {
     this.#parts = parts
-    this.#expiry = new TopicExpiry(parts.store, onExpiring)
+    this.#expiry = parts.openExpiry(onExpiring)
     this.#log = new LimitedLogger(parts.logger)
     this.restart()
   }
@@ -90,9 +90,8 @@ export class TopicLifetimes {
         const slowest = lagging.reduce((least, { offset }) => Math.min(least, offset), maxOffset)
         const fromOffset = Math.max(slowest, await store.reads.readMinOffset(topic, queueId))
         if (fromOffset >= maxOffset) continue
-        const queue = store.readableQueue(topic, queueId)
         const untilMs = nowMs - (1 - share) * lifetimeMs
-        const endOffset = await this.#expiry.firstFrom(queue, fromOffset, untilMs)
+        const endOffset = await this.#expiry.firstFrom({ topic, queueId }, fromOffset, untilMs)
         if (endOffset <= fromOffset) continue
         for (const { group } of lagging) found.push({ group, topic, queueId, endOffset })
       }

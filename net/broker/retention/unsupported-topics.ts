@@ -1,6 +1,5 @@
 import type { Logger } from '../../../engine/base/logger.ts'
-import type { Holder } from '../../../workers/retention/holds.ts'
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import type { Holder, Store } from '../../../workers/store/store.ts'
 import { degraded, type HealthCheck } from '../../protocol/health.ts'
 import type { Capability } from '../base/capability.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
@@ -11,7 +10,7 @@ const REMEDY = 'move it to a group of RocketMQ brokers, and delete it in this gr
 
 export interface UnsupportedTopicsParts {
   readonly config: Pick<BrokerConfig, 'enableLmq'>
-  readonly store: Pick<ThreadedStore, 'holds'>
+  readonly store: Pick<Store, 'holds'>
   readonly topics: Pick<TopicConfigs, 'find' | 'values'>
   readonly logger: Logger
 }

@@ -6,8 +6,7 @@ import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { performance } from '../../../engine/base/real-timers.ts'
 import { PropertyName } from '../../../engine/format/message-const.ts'
-import type { CommitLog } from '../../../engine/log/commit-log.ts'
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import type { Log, Store } from '../../../workers/store/store.ts'
 import { setQueue } from '../base/message-source.ts'
 import { type PutHook, type PutMessage, type PutPlace, redirect } from '../base/put-hooks.ts'
 import {
@@ -41,7 +40,7 @@ const ADDED_PROPERTIES = [
 ]
 
 export interface DeadLettersParts {
-  readonly store: ThreadedStore
+  readonly store: Store
   readonly topics: TopicConfigs
   readonly stats: BrokerStats
   readonly logger: Logger
@@ -79,7 +78,7 @@ export function redirectFailed(
   hooks: readonly PutHook[],
   message: PutMessage,
   group: string,
-  log: CommitLog,
+  log: Log,
 ): PutPlace | undefined {
   if (message.deadLetterGroup !== undefined) return redirect(hooks, message)
   const { source } = message

@@ -9,7 +9,7 @@ import { encodeProperties } from '../../../engine/format/properties-codec.ts'
 import { createRecordView, readRecord } from '../../../engine/format/record-decoder.ts'
 import { type StoredMessage, toStoredMessage } from '../../../engine/format/stored-message.ts'
 import { INNER_BATCH_FLAG } from '../../../engine/format/sys-flag.ts'
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import type { Store } from '../../../workers/store/store.ts'
 import { decodeHeader } from '../../protocol/header-table.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
@@ -45,7 +45,7 @@ const FIRST_DELAY_LEVEL = 3
 
 export interface SendBackParts {
   readonly config: BrokerConfig
-  readonly store: ThreadedStore
+  readonly store: Store
   readonly topics: TopicConfigs
   readonly newTopics: Pick<NewTopics, 'isSettled' | 'settled' | 'assertSaved'>
   readonly groups: SubscriptionGroups

@@ -1,5 +1,5 @@
 import type { Logger } from '../../../engine/base/logger.ts'
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import type { Store } from '../../../workers/store/store.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import { createRequest } from '../../remoting/remoting-command.ts'
 import type { Capability } from '../base/capability.ts'
@@ -12,7 +12,7 @@ import { DelayOffsets } from './delay-offsets.ts'
 
 export interface DelayTablesParts {
   readonly config: Pick<BrokerConfig, 'flushDelayOffsetIntervalMs'>
-  readonly store: ThreadedStore
+  readonly store: Store
   readonly logger: Logger
 }
 

@@ -1,9 +1,9 @@
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import type { Store } from '../../../workers/store/store.ts'
 import type { Durability } from '../base/durability.ts'
 import type { DelayOffsets } from './delay-offsets.ts'
 
 export interface DeliveredOffsetsParts {
-  readonly store: Pick<ThreadedStore, 'log'>
+  readonly store: Pick<Store, 'log'>
   readonly durability: Pick<Durability, 'irrevocableOffset' | 'onChange'>
   readonly offsets: DelayOffsets
 }

@@ -8,8 +8,7 @@
 import type { Logger } from '../../../engine/base/logger.ts'
 import { clearTimeout, performance, setTimeout } from '../../../engine/base/real-timers.ts'
 import { isExtendedAddress } from '../../../engine/format/consume-queue-format.ts'
-import { AppendOutcome } from '../../../engine/log/append-outcome.ts'
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import { AppendOutcome, type Store } from '../../../workers/store/store.ts'
 import { SCHEDULE_TOPIC } from '../../protocol/system-topics.ts'
 import {
   DeliverOutcome,
@@ -35,7 +34,7 @@ const TIMER_MS_MAX = 1_000
 const RETRY_MS = 500
 
 export interface LevelQueueParts {
-  readonly store: ThreadedStore
+  readonly store: Store
   readonly scheduler: DeliveryScheduler
   /** Shared by all levels, because its buffers are reused. */
   readonly original: OriginalMessage

@@ -6,9 +6,7 @@ import {
 } from '../../../engine/format/batch-format.ts'
 import { BATCH_MESSAGE_COUNT_MAX } from '../../../engine/format/batch-queue-format.ts'
 import { type RecordSource, recordBytes } from '../../../engine/format/record-encoder.ts'
-import { AppendOutcome } from '../../../engine/log/append-outcome.ts'
-import type { QueueTail } from '../../../engine/log/queue-tail.ts'
-import { appendWholeBatch } from '../../../engine/log/whole-batch.ts'
+import { AppendOutcome, appendWholeBatch, type QueueTail } from '../../../workers/store/store.ts'
 import {
   type Appender,
   appendDispatched,

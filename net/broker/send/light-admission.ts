@@ -6,9 +6,7 @@ import {
 } from '../../../engine/format/light-names.ts'
 import { type RecordSource, recordBytes } from '../../../engine/format/record-encoder.ts'
 import { PROPERTIES_MAX_BYTES } from '../../../engine/format/record-format.ts'
-import { AppendOutcome } from '../../../engine/log/append-outcome.ts'
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
-import type { LightQueues } from '../../../workers/streams/light-queues.ts'
+import { AppendOutcome, type LightQueues, type Store } from '../../../workers/store/store.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import type { Peer } from '../../remoting/peer.ts'
@@ -24,7 +22,7 @@ import type { Send } from './send.ts'
 
 export interface LightAdmissionParts {
   readonly config: Pick<BrokerConfig, 'enableLmqQuota' | 'lightQueueCountMax'>
-  readonly store: ThreadedStore
+  readonly store: Store
   readonly guard: Pick<AccessGuard, 'checkContent' | 'isOn'>
 }
 

@@ -4,8 +4,7 @@
  * sends before it.
  */
 import { performance } from '../../../engine/base/real-timers.ts'
-import type { CommitLog } from '../../../engine/log/commit-log.ts'
-import { type OffsetWaiter, WaiterRing } from '../../../engine/log/waiter-ring.ts'
+import type { Log } from '../../../workers/store/store.ts'
 import type { Connection } from '../../remoting/connection.ts'
 import type { Peer } from '../../remoting/peer.ts'
 import { createResponse, type RemotingCommand } from '../../remoting/remoting-command.ts'
@@ -16,9 +15,10 @@ import type { LatencyCounter } from '../base/put-hooks.ts'
 import type { BrokerStats } from '../stats/broker-stats.ts'
 import type { PreparedRange, PreparedResponses } from './fast/prepared-responses.ts'
 import type { SendWaiter } from './send.ts'
+import { type OffsetWaiter, WaiterRing } from './waiter-ring.ts'
 
 export interface SendAcksParts {
-  readonly log: Pick<CommitLog, 'appendedOffset'>
+  readonly log: Pick<Log, 'appendedOffset'>
   readonly durability: Pick<Durability, 'timeoutMs'>
   readonly stats: Pick<BrokerStats, 'putTimes' | 'storedSendCount' | 'storedSendsFailed'>
   /** Undefined without a fast path. */

@@ -3,8 +3,7 @@
  * (AbstractSendMessageProcessor.msgCheck).
  */
 import { TOPIC_MAX_BYTES_V1 } from '../../../engine/format/record-format.ts'
-import { AppendOutcome } from '../../../engine/log/append-outcome.ts'
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import { AppendOutcome, type Store } from '../../../workers/store/store.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import type { SendMessageRequestHeader } from '../../protocol/send-message.ts'
 import {
@@ -33,7 +32,7 @@ import { SendTarget } from './send-target.ts'
 
 export interface SendAdmissionParts {
   readonly config: BrokerConfig
-  readonly store: ThreadedStore
+  readonly store: Store
   readonly topics: TopicConfigs
   readonly newTopics: NewTopics
   readonly groups: SubscriptionGroups

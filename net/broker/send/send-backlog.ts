@@ -2,7 +2,8 @@
  * Limits how much of the log may wait for a sync flush, and how many sends wait for its answer. The
  * messages themselves are in the files of the log (Java: the capacity of the send queue).
  */
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+
+import type { Store } from '../../../workers/store/store.ts'
 import type { Durability } from '../base/durability.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 import type { SendAcks } from './send-acks.ts'
@@ -11,7 +12,7 @@ import type { SendAcks } from './send-acks.ts'
 const CONNECTION_SHARE = 0.25
 
 export interface SendBacklogParts {
-  readonly store: Pick<ThreadedStore, 'config' | 'flushedOffset' | 'log' | 'wantFlush'>
+  readonly store: Pick<Store, 'config' | 'flushedOffset' | 'log' | 'wantFlush'>
   readonly config: Pick<BrokerConfig, 'sendBytesWaitingMax' | 'sendThreadPoolQueueCapacity'>
   readonly acks: Pick<SendAcks, 'waiterCount' | 'waitMs'>
   readonly durability: Pick<Durability, 'isWaitedFor'>

@@ -12,9 +12,8 @@ import { PropertyName } from '../../../engine/format/message-const.ts'
 import { decodeProperties, encodeProperties } from '../../../engine/format/properties-codec.ts'
 import type { RecordSource } from '../../../engine/format/record-encoder.ts'
 import { PROPERTIES_MAX_BYTES } from '../../../engine/format/record-format.ts'
-import { AppendOutcome } from '../../../engine/log/append-outcome.ts'
 import { copyBytes } from '../../../engine/simd/copy-bytes.ts'
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import { AppendOutcome, type Store } from '../../../workers/store/store.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import type { Peer } from '../../remoting/peer.ts'
 import { BrokerError } from '../base/broker-error.ts'
@@ -41,7 +40,7 @@ import type { SendWaits } from './send-waits.ts'
 
 export interface SendOperationParts extends RetryRules, LightAdmissionParts {
   readonly config: PropertyStamp & LightAdmissionParts['config']
-  readonly store: ThreadedStore
+  readonly store: Store
   readonly stats: BrokerStats
   readonly admission: SendAdmission
   readonly acks: SendAcks

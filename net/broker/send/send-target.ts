@@ -1,5 +1,5 @@
 import { MULTI_TAGS_FLAG } from '../../../engine/format/sys-flag.ts'
-import type { QueueTail } from '../../../engine/log/queue-tail.ts'
+import type { QueueTail } from '../../../workers/store/store.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import type { SendMessageRequestHeader } from '../../protocol/send-message.ts'
 import type { Connection } from '../../remoting/connection.ts'

@@ -4,7 +4,7 @@
  */
 import type { StoreError } from '../../../engine/base/errors.ts'
 import { clearInterval, performance, setInterval } from '../../../engine/base/real-timers.ts'
-import type { StoreListener, ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import type { Store, StoreListener } from '../../../workers/store/store.ts'
 import type { Peer } from '../../remoting/peer.ts'
 import { DEPOSED, type Durability } from '../base/durability.ts'
 import { storeFailure } from '../base/store-failure.ts'
@@ -19,7 +19,7 @@ const EXPIRY_SWEEP_MS = 100
 const SEGMENT_DELAY_MS = 1_000
 
 export interface SendWaitsParts {
-  readonly store: ThreadedStore
+  readonly store: Store
   readonly admission: SendAdmission
   readonly acks: SendAcks
   readonly backlog: SendBacklog

@@ -10,7 +10,7 @@ import { describeError } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { queueMicrotask } from '../../../engine/base/real-timers.ts'
 import { SerialTasks } from '../../../engine/base/serial-tasks.ts'
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import type { Store } from '../../../workers/store/store.ts'
 import { int64, object, text } from '../../protocol/json-shape.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import type { RequestHandler } from '../../remoting/request-routes.ts'
@@ -29,7 +29,7 @@ const NOT_SAVED = 'it could not be saved: the log says why'
 
 export interface SharingParts {
   readonly link: ShardLink
-  readonly store: Pick<ThreadedStore, 'layout'>
+  readonly store: Pick<Store, 'layout'>
   readonly settings: Pick<BrokerSettings, 'configure'>
   readonly decisions: Pick<Decisions, 'save'>
   /** Resolves when the name servers know of all changes. */

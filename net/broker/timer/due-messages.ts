@@ -10,13 +10,16 @@ import { clearTimeout, setTimeout } from '../../../engine/base/real-timers.ts'
 import { PropertyName } from '../../../engine/format/message-const.ts'
 import { decodeProperties, encodeProperties } from '../../../engine/format/properties-codec.ts'
 import type { RecordView } from '../../../engine/format/record-decoder.ts'
-import { AppendOutcome } from '../../../engine/log/append-outcome.ts'
-import type { Missing } from '../../../engine/read/log-span.ts'
 import { createDueMessage, DueKind } from '../../../engine/timer/due-heap.ts'
 import { LoadStep, type TimerSlots } from '../../../engine/timer/timer-slots.ts'
 import { secondOf } from '../../../engine/timer/timer-wheel.ts'
-import { RecordCursor, RecordStep } from '../../../workers/read/record-cursor.ts'
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import {
+  AppendOutcome,
+  type Missing,
+  RecordCursor,
+  RecordStep,
+  type Store,
+} from '../../../workers/store/store.ts'
 import { TIMER_TOPIC } from '../../protocol/system-topics.ts'
 import {
   DeliverOutcome,
@@ -44,7 +47,7 @@ const TOPIC_BYTES = Buffer.from(TIMER_TOPIC)
 const DISPENSABLE_AT_DELIVERY = [...WHEEL_TIMES, ...DISPENSABLE_PROPERTIES]
 
 export interface DueMessagesParts {
-  readonly store: ThreadedStore
+  readonly store: Store
   readonly scheduler: DeliveryScheduler
   readonly slots: TimerSlots
   readonly original: OriginalMessage

@@ -7,9 +7,7 @@ import { KIB, SECOND_MS } from '../../../engine/base/units.ts'
 import type { RecordView } from '../../../engine/format/record-decoder.ts'
 import { type LogScanner, ScanStep } from '../../../engine/log/log-scanner.ts'
 import { secondOf } from '../../../engine/timer/timer-wheel.ts'
-import { isTransient } from '../../../workers/read/read-retry-policy.ts'
-import { READ_RETRY_MS } from '../../../workers/read/record-cursor.ts'
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import { isTransient, READ_RETRY_MS, type Store } from '../../../workers/store/store.ts'
 import { TIMER_TOPIC } from '../../protocol/system-topics.ts'
 import type { DeliveredElsewhere } from './delivered-elsewhere.ts'
 import { firstDeliveryOffset, localScanner, type SavedDeliveries } from './open-timer.ts'
@@ -79,7 +77,7 @@ export class FinishedMessages {
   }
 
   /** Looks through the commit log after a save. A failure that may pass starts it over. */
-  async scan(store: ThreadedStore, saved: SavedDeliveries | undefined): Promise<void> {
+  async scan(store: Store, saved: SavedDeliveries | undefined): Promise<void> {
     while (!this.#isStopped) {
       const scanner = localScanner(store)
       try {
@@ -94,7 +92,7 @@ export class FinishedMessages {
     }
   }
 
-  async #scanFrom({ log }: ThreadedStore, scanner: LogScanner, fromOffset: number): Promise<void> {
+  async #scanFrom({ log }: Store, scanner: LogScanner, fromOffset: number): Promise<void> {
     const timerTopic = Buffer.from(TIMER_TOPIC)
     const record = new TimedRecord()
     const end = log.writtenOffset

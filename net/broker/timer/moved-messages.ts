@@ -10,12 +10,15 @@ import type { Logger } from '../../../engine/base/logger.ts'
 import { clearTimeout, setTimeout } from '../../../engine/base/real-timers.ts'
 import { decodeProperties, encodeProperties } from '../../../engine/format/properties-codec.ts'
 import { createTimerRecord } from '../../../engine/format/timer-format.ts'
-import { AppendOutcome } from '../../../engine/log/append-outcome.ts'
 import type { TimerFiles } from '../../../engine/timer/timer-files.ts'
 import type { TimerSlots } from '../../../engine/timer/timer-slots.ts'
 import { secondOf } from '../../../engine/timer/timer-wheel.ts'
-import { RecordCursor, RecordStep } from '../../../workers/read/record-cursor.ts'
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import {
+  AppendOutcome,
+  RecordCursor,
+  RecordStep,
+  type Store,
+} from '../../../workers/store/store.ts'
 import { TIMER_TOPIC } from '../../protocol/system-topics.ts'
 import {
   DeliverOutcome,
@@ -34,7 +37,7 @@ const RETRY_MS = 200
 const TOPIC_BYTES = Buffer.from(TIMER_TOPIC)
 
 export interface MovedMessagesParts {
-  readonly store: ThreadedStore
+  readonly store: Store
   readonly scheduler: DeliveryScheduler
   readonly files: TimerFiles
   readonly slots: TimerSlots

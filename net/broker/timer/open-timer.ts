@@ -7,7 +7,7 @@ import { storeDisk } from '../../../engine/file/store-writes.ts'
 import type { TimerCheck } from '../../../engine/format/timer-format.ts'
 import { LogScanner, ScanStep } from '../../../engine/log/log-scanner.ts'
 import { TimerFiles } from '../../../engine/timer/timer-files.ts'
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import type { Store } from '../../../workers/store/store.ts'
 import { TIMER_TOPIC } from '../../protocol/system-topics.ts'
 
 export type SavedDeliveries = Pick<TimerCheck, 'nextSlotMs' | 'commitLogOffset'>
@@ -16,17 +16,17 @@ export type SavedDeliveries = Pick<TimerCheck, 'nextSlotMs' | 'commitLogOffset'>
  * Whether the store has or had messages with a delivery time. RocketMQ makes a wheel without them,
  * too: that stays as it is.
  */
-export function hasTimer(store: ThreadedStore): boolean {
+export function hasTimer(store: Store): boolean {
   return store.maxQueueOffset(TIMER_TOPIC, 0) > 0
 }
 
 /** Reads the segments on the local disk. Close it after use. */
-export function localScanner({ log, layout }: ThreadedStore): LogScanner {
+export function localScanner({ log, layout }: Store): LogScanner {
   const location = { directory: layout.logFolders, segmentBytes: log.segments.segmentBytes }
   return new LogScanner(storeDisk(layout.work), location, { checkCrc: false })
 }
 
-export function openTimerFiles(store: ThreadedStore, logFileBytes: number): TimerFiles {
+export function openTimerFiles(store: Store, logFileBytes: number): TimerFiles {
   const { layout, log } = store
   const scanner = localScanner(store)
   try {
@@ -48,7 +48,7 @@ export function openTimerFiles(store: ThreadedStore, logFileBytes: number): Time
 
 /** A place in the commit log before all deliveries that are not saved. */
 export function firstDeliveryOffset(
-  { log }: ThreadedStore,
+  { log }: Store,
   scanner: LogScanner,
   saved: SavedDeliveries | undefined,
 ): number {

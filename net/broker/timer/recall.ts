@@ -11,7 +11,7 @@
 import { SECOND_MS } from '../../../engine/base/units.ts'
 import { PropertyName } from '../../../engine/format/message-const.ts'
 import { secondOf } from '../../../engine/timer/timer-wheel.ts'
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import type { Store } from '../../../workers/store/store.ts'
 import { decodeHeader, encodeHeaderFields } from '../../protocol/header-table.ts'
 import {
   decodeRecallHandle,
@@ -46,7 +46,7 @@ const MATCHES_MAX = 64
 
 export interface RecallParts {
   readonly config: BrokerConfig
-  readonly store: ThreadedStore
+  readonly store: Store
   readonly topics: TopicConfigs
   readonly deletions: Pick<TopicDeletions, 'offsetOf'>
   readonly durability: Pick<Durability, 'whenDurable'>

@@ -8,14 +8,14 @@ import { decodeMessage } from '../../../engine/format/stored-message.ts'
 import type { TimerFiles } from '../../../engine/timer/timer-files.ts'
 import type { TimerSlots } from '../../../engine/timer/timer-slots.ts'
 import { WheelScan } from '../../../engine/timer/wheel-scan.ts'
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import type { Store } from '../../../workers/store/store.ts'
 import type { TimerMetrics } from './timer-metrics.ts'
 
 /** Entries that are read before other work gets its turn. */
 const ENTRIES_PER_TICK = 1024
 
 export interface RecountParts {
-  readonly store: ThreadedStore
+  readonly store: Store
   readonly files: TimerFiles
   readonly slots: TimerSlots
   readonly metrics: TimerMetrics

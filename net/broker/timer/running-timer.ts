@@ -12,7 +12,7 @@ import { type TimerCheck } from '../../../engine/format/timer-format.ts'
 import type { TimerFiles } from '../../../engine/timer/timer-files.ts'
 import { TimerSlots } from '../../../engine/timer/timer-slots.ts'
 import { secondOf } from '../../../engine/timer/timer-wheel.ts'
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import type { Store } from '../../../workers/store/store.ts'
 import { TIMER_TOPIC } from '../../protocol/system-topics.ts'
 import type { DeliveryScheduler } from '../base/delivery-scheduler.ts'
 import type { Durability } from '../base/durability.ts'
@@ -41,7 +41,7 @@ const syncFile = promisify(fdatasync)
 
 export interface RunningTimerParts {
   readonly config: BrokerConfig
-  readonly store: ThreadedStore
+  readonly store: Store
   readonly durability: Pick<Durability, 'whenSettled' | 'irrevocableOffset'>
   readonly progress: TimerProgressTable
   readonly scheduler: DeliveryScheduler
@@ -245,7 +245,7 @@ export class RunningTimer {
       commitLogOffset: this.#firstDeliveryOffset,
       logEndOffset: store.log.appendedOffset,
       movedOffset: this.moved.offset,
-      rollWindows: this.#rolls.from(store.minQueueOffset(TIMER_TOPIC, 0)),
+      rollWindows: this.#rolls.from(store.reads.minOffsetSync(TIMER_TOPIC, 0)),
       counts: this.metrics.counts,
     }
     this.#passed = { progress, changeCount: slots.changeCount }

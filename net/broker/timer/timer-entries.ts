@@ -7,7 +7,7 @@ import type { Logger } from '../../../engine/base/logger.ts'
 import { clearTimeout, performance, setTimeout } from '../../../engine/base/real-timers.ts'
 import type { TimedMessage, TimerSlots } from '../../../engine/timer/timer-slots.ts'
 import { secondOf } from '../../../engine/timer/timer-wheel.ts'
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import type { Store } from '../../../workers/store/store.ts'
 import { TIMER_TOPIC } from '../../protocol/system-topics.ts'
 import {
   DeliverOutcome,
@@ -35,7 +35,7 @@ const FINISH_MS_MAX = 5_000
 const SPACING_MS = 20
 
 export interface TimerEntriesParts {
-  readonly store: ThreadedStore
+  readonly store: Store
   readonly scheduler: DeliveryScheduler
   readonly durability: Pick<Durability, 'irrevocableOffset'>
   readonly slots: TimerSlots
@@ -69,7 +69,7 @@ export class TimerEntries implements DeliverySource {
   constructor(offset: number, parts: TimerEntriesParts) {
     this.#parts = parts
     const { store, logger } = parts
-    const oldest = offset === 0 ? Math.max(0, store.minQueueOffset(TIMER_TOPIC, 0)) : offset
+    const oldest = offset === 0 ? Math.max(0, store.reads.minOffsetSync(TIMER_TOPIC, 0)) : offset
     const start = Math.min(oldest, store.maxQueueOffset(TIMER_TOPIC, 0))
     const place = { name: 'the timer topic', topic: TIMER_TOPIC, queueId: 0, offset: start }
     this.#queue = new InternalQueue(place, {

@@ -7,7 +7,7 @@
 import { join } from 'node:path'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { readTimerCheck } from '../../../engine/format/timer-format.ts'
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import type { Store } from '../../../workers/store/store.ts'
 import {
   decodeBody,
   encodeBody,
@@ -65,14 +65,14 @@ export class TimerProgressTable implements ReplicatedTable {
   readonly kind = 'progress'
   readonly name = 'timer'
   readonly journal = new TableJournal()
-  readonly #store: ThreadedStore
+  readonly #store: Store
   readonly #file: ConfigFile<TimerProgress>
   #progress: TimerProgress
   /** The queue offset in the last response of a polled master. */
   #polledOffset = 0
 
   /** @throws {ConfigFileError} `BROKER_TABLE_UNREADABLE` */
-  constructor(store: ThreadedStore, logger: Logger) {
+  constructor(store: Store, logger: Logger) {
     this.#store = store
     this.#file = new ConfigFile({
       path: join(store.layout.work, 'timer-progress.json'),

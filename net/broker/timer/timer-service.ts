@@ -9,7 +9,7 @@ import type { Logger } from '../../../engine/base/logger.ts'
 import { performance } from '../../../engine/base/real-timers.ts'
 import { secondOf } from '../../../engine/timer/timer-wheel.ts'
 import { type WheelPlace, WheelScan } from '../../../engine/timer/wheel-scan.ts'
-import type { StoreListener, ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import type { Store, StoreListener } from '../../../workers/store/store.ts'
 import { TIMERS } from '../../metrics/series.ts'
 import type { SnapshotWriter } from '../../metrics/snapshot-writer.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
@@ -41,7 +41,7 @@ const TIMED_RECORD_BYTES = 512
 
 export interface TimerServiceParts extends DeliveryContext {
   readonly config: BrokerConfig
-  readonly store: ThreadedStore
+  readonly store: Store
   readonly stats: BrokerStats
   readonly durability: Durability
   readonly logger: Logger

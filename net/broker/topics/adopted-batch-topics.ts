@@ -1,13 +1,13 @@
 import { describeError } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import type { Store } from '../../../workers/store/store.ts'
 import type { Capability } from '../base/capability.ts'
 import { wantsWholeBatches } from './topic-attributes.ts'
 import type { TopicConfigs } from './topic-configs.ts'
 import type { TopicDeletions } from './topic-deletions.ts'
 
 export interface AdoptedBatchTopicsParts {
-  readonly store: ThreadedStore
+  readonly store: Store
   readonly topics: TopicConfigs
   readonly deletions: Pick<TopicDeletions, 'isPending'>
   readonly logger: Logger

@@ -2,10 +2,11 @@
  * Which queues of a topic count. Lower queue counts hide queues from clients, but their messages
  * stay in the store, so lag, retention and resets go by these functions instead of the settings.
  */
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+
+import type { Store } from '../../../workers/store/store.ts'
 import type { Topic } from './topic.ts'
 
-export type QueueIdStore = Pick<ThreadedStore, 'usedQueueIds'>
+export type QueueIdStore = Pick<Store, 'usedQueueIds'>
 
 /** The queues of the topic's settings, and then the removed ones that have had messages. */
 export function queueIdsOf(store: QueueIdStore, topic: Topic | undefined): number[] {

@@ -1,6 +1,6 @@
 /** Rejects topics and groups for which the store's file system can have no folder. */
 import { StoreError } from '../../../engine/base/errors.ts'
-import type { TopicNames } from '../../../engine/store/topic-names.ts'
+import type { TopicNames } from '../../../workers/store/store.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { deadLetterTopicOf, retryTopicOf } from '../../protocol/system-topics.ts'
 import { BrokerError } from '../base/broker-error.ts'

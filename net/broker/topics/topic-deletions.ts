@@ -15,7 +15,7 @@ import { assert } from '../../../engine/base/assert.ts'
 import { describeError } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { sleep } from '../../../engine/base/real-timers.ts'
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import type { Store } from '../../../workers/store/store.ts'
 import {
   boolean,
   decodeBody,
@@ -48,7 +48,7 @@ interface Deletion {
 const DeletionTable = textMap(object<Deletion>({ offset: int64, isConfirmed: boolean }))
 
 export interface TopicDeletionsParts {
-  readonly store: ThreadedStore
+  readonly store: Store
   readonly durability: Pick<Durability, 'whenDecided'>
   readonly logger: Logger
 }

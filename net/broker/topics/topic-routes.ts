@@ -1,7 +1,7 @@
 /** Requests that create, show and delete topics (AdminBrokerProcessor). */
 import { isDeepStrictEqual } from 'node:util'
 import { isLightName } from '../../../engine/format/light-names.ts'
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import type { Store } from '../../../workers/store/store.ts'
 import { type AttributeChange, parseAttributeChanges } from '../../protocol/attribute-changes.ts'
 import { decodeHeader } from '../../protocol/header-table.ts'
 import { decodeBody, encodeBody } from '../../protocol/json-shape.ts'
@@ -41,7 +41,7 @@ const WARNINGS_MAX = 100
 
 export interface TopicRouteParts extends RetryOwnerParts {
   readonly deletions: Pick<TopicDeletions, 'delete' | 'whenDone'>
-  readonly store: Pick<ThreadedStore, 'keepBatches'>
+  readonly store: Pick<Store, 'keepBatches'>
   readonly config: Pick<BrokerConfig, 'enableLmq' | 'enableMixedMessageType'>
   /** Resolves when the name servers know of all changes, see `Registration.settled`. */
   readonly registered: () => Promise<void>

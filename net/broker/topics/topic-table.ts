@@ -1,5 +1,5 @@
 import { describeError } from '../../../engine/base/errors.ts'
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import type { Store } from '../../../workers/store/store.ts'
 import { decodeBody, encodeBody } from '../../protocol/json-shape.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import { RETRY_PREFIX } from '../../protocol/system-topics.ts'
@@ -17,7 +17,7 @@ export interface TopicTableParts extends RetryOwnerParts {
   readonly config: SystemTopicOptions
   readonly deletions: Pick<TopicDeletions, 'delete' | 'whenDone'>
   readonly groups: { get(group: string): unknown }
-  readonly store: Pick<ThreadedStore, 'keepBatches'>
+  readonly store: Pick<Store, 'keepBatches'>
 }
 
 /** The topics. Shards share them, apart from those that each broker makes for itself. */

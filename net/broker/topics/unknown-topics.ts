@@ -1,31 +1,22 @@
 import { join } from 'node:path'
 import type { Logger } from '../../../engine/base/logger.ts'
-import { listTopics } from '../../../engine/file/folder-entries.ts'
-import { storeDisk } from '../../../engine/file/store-writes.ts'
 import { isLightName } from '../../../engine/format/light-names.ts'
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import type { Store } from '../../../workers/store/store.ts'
 import type { TopicConfigs } from './topic-configs.ts'
 
 /** A warning names only the first ones. */
 const NAMED_MAX = 5
 
 /** The topics that have queues in the store, but do not exist (any more). */
-export function unknownTopics(store: ThreadedStore, topics: TopicConfigs): string[] {
-  const { batchConsumeQueue, consumeQueue } = store.layout
-  const files = storeDisk(store.layout.work)
-  const stored = [consumeQueue, batchConsumeQueue].map((root) => listTopics(files, root))
-  return [...new Set(stored.flat())].filter((topic) => {
+export function unknownTopics(store: Store, topics: TopicConfigs): string[] {
+  return store.storedTopicsSync().filter((topic) => {
     const isKept = topics.isSystem(topic) || isLightName(topic)
     return !isKept && topics.find(topic) === undefined
   })
 }
 
 /** Warns of a store whose table of topics is missing, for example because it was not copied. */
-export function warnOfMissingTable(
-  store: ThreadedStore,
-  topics: TopicConfigs,
-  logger: Logger,
-): void {
+export function warnOfMissingTable(store: Store, topics: TopicConfigs, logger: Logger): void {
   if (topics.hadTable) return
   const unknown = unknownTopics(store, topics).sort()
   if (unknown.length === 0) return

@@ -1,5 +1,5 @@
 import type { Logger } from '../../../engine/base/logger.ts'
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import type { Store } from '../../../workers/store/store.ts'
 import { TRANSACTION_HALF_TOPIC, TRANSACTION_OP_TOPIC } from '../../protocol/system-topics.ts'
 import type { Capability } from '../base/capability.ts'
 import {
@@ -16,7 +16,7 @@ import { OpProgress } from './op-progress.ts'
 import { savedTransactionOffsets } from './transaction-progress.ts'
 
 export interface DecidedHalvesParts {
-  readonly store: ThreadedStore
+  readonly store: Store
   readonly offsets: ConsumerOffsets
   readonly logger: Logger
 }

@@ -1,4 +1,4 @@
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import type { Store } from '../../../workers/store/store.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { SUCCESS_BYTES_MAX, writeSuccess } from '../../protocol/success-response.ts'
 import type { Connection } from '../../remoting/connection.ts'
@@ -25,7 +25,7 @@ export interface WaitingProducer {
 
 /** Producers and administrators that wait until the end of a transaction is durable. */
 export class EndWaiters {
-  readonly #store: ThreadedStore
+  readonly #store: Store
   readonly #table: HalfTable
   readonly #durability: EndDurability
   /** The first {@link #producerCount} wait. The other objects are reused. */
@@ -33,7 +33,7 @@ export class EndWaiters {
   #producerCount = 0
   #resolvers: (() => void)[] = []
 
-  constructor(store: ThreadedStore, table: HalfTable, durability: EndDurability) {
+  constructor(store: Store, table: HalfTable, durability: EndDurability) {
     this.#durability = durability
     this.#store = store
     this.#table = table

@@ -3,8 +3,8 @@
  * messages are stored again, as abandoned ones. It is not held while the log rejects appends,
  * because its deletion may be what ends that: `TransactionChecker` then logs and counts the loss.
  */
-import type { Holder, SegmentRange } from '../../../workers/retention/holds.ts'
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+
+import type { Holder, SegmentRange, Store } from '../../../workers/store/store.ts'
 import { HalfState, type HalfTable } from './half-table.ts'
 import type { TransactionChecker } from './transaction-checker.ts'
 
@@ -12,7 +12,7 @@ import type { TransactionChecker } from './transaction-checker.ts'
 const EVICTED_MAX = 10_000
 
 export interface ExpiringHalvesParts {
-  readonly store: ThreadedStore
+  readonly store: Store
   readonly table: HalfTable
   readonly checker: TransactionChecker
   /** Whether the half messages from before the start are in the table. */

@@ -12,8 +12,8 @@ import {
 } from '../../../engine/format/properties-codec.ts'
 import type { RecordSource } from '../../../engine/format/record-encoder.ts'
 import { PROPERTIES_MAX_BYTES, TOPIC_MAX_BYTES_V2 } from '../../../engine/format/record-format.ts'
-import type { CommitLog } from '../../../engine/log/commit-log.ts'
 import { copyBytes } from '../../../engine/simd/copy-bytes.ts'
+import type { Log } from '../../../workers/store/store.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { TRANSACTION_HALF_TOPIC } from '../../protocol/system-topics.ts'
 import { DECIMAL_BYTES_MAX, writeDecimal } from '../../remoting/decimal.ts'
@@ -51,7 +51,7 @@ export interface HalfMessagesParts {
   readonly table: HalfTable
   readonly groups: ProducerGroups
   readonly properties: HalfProperties
-  readonly log: CommitLog
+  readonly log: Log
   /** The half topic's queue. */
   readonly place: Omit<PutPlace, 'onAppended'>
 }

@@ -6,7 +6,7 @@ import {
   messagesIn,
   type StoredMessage,
 } from '../../../engine/format/stored-message.ts'
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import type { Store } from '../../../workers/store/store.ts'
 import type { EndTransactionRequestHeader } from '../../protocol/end-transaction.ts'
 import {
   DecisionOutcome,
@@ -29,7 +29,7 @@ const TOPICS = [TRANSACTION_HALF_TOPIC, TRANSACTION_CHECK_TOPIC]
 const { KEYS, PRODUCER_GROUP, REAL_TOPIC, UNIQ_CLIENT_MESSAGE_ID_KEYIDX } = PropertyName
 
 export interface OpenTransactionsParts {
-  readonly store: ThreadedStore
+  readonly store: Store
   readonly clients: ClientRegistry
   readonly table: HalfTable
   readonly groups: ProducerGroups
@@ -93,7 +93,7 @@ export class OpenTransactions {
     const budget = new ReadBudget()
     const transactions: OpenTransaction[] = []
     const end = store.maxQueueOffset(TRANSACTION_CHECK_TOPIC, 0)
-    let offset = Math.max(header.position, store.minQueueOffset(TRANSACTION_CHECK_TOPIC, 0))
+    let offset = Math.max(header.position, store.reads.minOffsetSync(TRANSACTION_CHECK_TOPIC, 0))
     for (; offset < end && transactions.length < header.maxNum && !budget.isSpent; offset += 1) {
       const request = { queueOffset: offset, messageCountMax: 1 }
       const [message] = messagesIn((await store.read(TRANSACTION_CHECK_TOPIC, 0, request)).records)

@@ -6,7 +6,7 @@
  */
 import type { Logger } from '../../../engine/base/logger.ts'
 import { nextTurn, sleep } from '../../../engine/base/real-timers.ts'
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import type { Store } from '../../../workers/store/store.ts'
 import { TRANSACTION_HALF_TOPIC, TRANSACTION_OP_TOPIC } from '../../protocol/system-topics.ts'
 import { InternalQueue, QueueStep } from '../base/internal-queue.ts'
 import type { HalfProperties } from './half-properties.ts'
@@ -18,7 +18,7 @@ import { HalfEnd, type TransactionEnds } from './transaction-ends.ts'
 const MESSAGES_PER_TICK = 256
 
 export interface RestoreParts {
-  readonly store: ThreadedStore
+  readonly store: Store
   readonly table: HalfTable
   readonly ends: TransactionEnds
   readonly properties: HalfProperties
@@ -51,7 +51,7 @@ export class TransactionRestore {
     this.#start = parts.table.start
     const { store } = parts
     const localOffsetOf = (topic: string): number =>
-      store.tier === undefined ? 0 : store.reads.localQueueOffset(store.readableQueue(topic, 0))
+      store.tier === undefined ? 0 : store.reads.localMinOffsetSync(topic, 0)
     this.localHalfOffset = localOffsetOf(TRANSACTION_HALF_TOPIC)
     this.#localOpOffset = localOffsetOf(TRANSACTION_OP_TOPIC)
   }

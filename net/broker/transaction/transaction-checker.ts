@@ -13,7 +13,7 @@ import { nextTurn, performance } from '../../../engine/base/real-timers.ts'
 import { offsetMessageIdOf } from '../../../engine/format/message-id.ts'
 import { createRecordView, readRecord } from '../../../engine/format/record-decoder.ts'
 import { encodeRecord, recordBytes } from '../../../engine/format/record-encoder.ts'
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import type { Store } from '../../../workers/store/store.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import { TRANSACTION_CHECK_TOPIC } from '../../protocol/system-topics.ts'
 import type { AccessGuard } from '../access/access-guard.ts'
@@ -44,7 +44,7 @@ const TABLE_COUNT_MAX = 1_000_000
 const MOVED_MAX = 1000
 
 export interface TransactionCheckerParts {
-  readonly store: ThreadedStore
+  readonly store: Store
   readonly config: BrokerConfig
   readonly topics: TopicConfigs
   readonly clients: ClientRegistry

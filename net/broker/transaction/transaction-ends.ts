@@ -21,11 +21,14 @@ import {
   RecordVerdict,
   readRecord,
 } from '../../../engine/format/record-decoder.ts'
-import { AppendOutcome } from '../../../engine/log/append-outcome.ts'
-import type { QueueTail } from '../../../engine/log/queue-tail.ts'
-import { isTransient } from '../../../workers/read/read-retry-policy.ts'
-import { isFailedRead } from '../../../workers/read/record-cursor.ts'
-import type { StoreListener, ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import {
+  AppendOutcome,
+  isFailedRead,
+  isTransient,
+  type QueueTail,
+  type Store,
+  type StoreListener,
+} from '../../../workers/store/store.ts'
 import {
   TRANSACTION_CHECK_TOPIC,
   TRANSACTION_HALF_TOPIC,
@@ -60,7 +63,7 @@ export const HalfEnd = {
 export type HalfEnd = (typeof HalfEnd)[keyof typeof HalfEnd]
 
 export interface TransactionEndsParts {
-  readonly store: ThreadedStore
+  readonly store: Store
   readonly storeHost: Buffer
   readonly table: HalfTable
   readonly records: HalfRecords

@@ -1,4 +1,4 @@
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import type { Store } from '../../../workers/store/store.ts'
 import { TRANSACTION_HALF_TOPIC, TRANSACTION_OP_TOPIC } from '../../protocol/system-topics.ts'
 import type { Durability } from '../base/durability.ts'
 import type { ConsumerOffsets } from '../offsets/consumer-offsets.ts'
@@ -18,12 +18,12 @@ export interface TransactionOffsets {
 
 /** The saved offsets, as far as their messages still exist. */
 export function savedTransactionOffsets(
-  store: ThreadedStore,
+  store: Store,
   offsets: ConsumerOffsets,
 ): TransactionOffsets {
   const load = (topic: string): number => {
     const saved = offsets.get(TRANSACTION_GROUP, topic, 0)
-    const offset = Math.max(saved, store.minQueueOffset(topic, 0), 0)
+    const offset = Math.max(saved, store.reads.minOffsetSync(topic, 0), 0)
     return Math.min(offset, store.maxQueueOffset(topic, 0))
   }
   return { half: load(TRANSACTION_HALF_TOPIC), op: load(TRANSACTION_OP_TOPIC) }
@@ -35,13 +35,13 @@ export function savedTransactionOffsets(
  * half message behind as decided.
  */
 export class TransactionProgress {
-  readonly #store: ThreadedStore
+  readonly #store: Store
   readonly #offsets: ConsumerOffsets
   readonly #durability: ProgressDurability
   /** Offsets that may be saved when the log is flushed up to `logOffset`. */
   #next: (TransactionOffsets & { readonly logOffset: number }) | undefined
 
-  constructor(store: ThreadedStore, offsets: ConsumerOffsets, durability: ProgressDurability) {
+  constructor(store: Store, offsets: ConsumerOffsets, durability: ProgressDurability) {
     this.#durability = durability
     this.#store = store
     this.#offsets = offsets

@@ -8,7 +8,7 @@ import {
   TRANSACTION_COMMIT_TYPE,
   TRANSACTION_ROLLBACK_TYPE,
 } from '../../../engine/format/sys-flag.ts'
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import type { Store } from '../../../workers/store/store.ts'
 import { EndTransactionRequestHeader } from '../../protocol/end-transaction.ts'
 import { decodeHeader, encodeHeaderFields } from '../../protocol/header-table.ts'
 import { encodeBody } from '../../protocol/json-shape.ts'
@@ -34,7 +34,7 @@ const LIST_COUNT_MAX = 1000
 
 export interface TransactionRouteParts {
   readonly transactions: Transactions
-  readonly store: Pick<ThreadedStore, 'readRecord'>
+  readonly store: Pick<Store, 'readRecord'>
   readonly guard: Pick<AccessGuard, 'checkRecord'>
 }
 

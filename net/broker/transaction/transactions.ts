@@ -8,7 +8,7 @@ import type { Logger } from '../../../engine/base/logger.ts'
 import { performance } from '../../../engine/base/real-timers.ts'
 import { createRecordView, readRecord } from '../../../engine/format/record-decoder.ts'
 import { TRANSACTION_COMMIT_TYPE } from '../../../engine/format/sys-flag.ts'
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import type { Store } from '../../../workers/store/store.ts'
 import { TRANSACTIONS } from '../../metrics/series.ts'
 import type { SnapshotWriter } from '../../metrics/snapshot-writer.ts'
 import type { EndTransactionRequestHeader } from '../../protocol/end-transaction.ts'
@@ -58,7 +58,7 @@ export interface TransactionsParts extends DeliveryContext {
   /** What the broker has read as a slave. @default nothing */
   readonly known?: KnownDecisions | undefined
   readonly durability: Durability
-  readonly store: ThreadedStore
+  readonly store: Store
   readonly config: BrokerConfig
   readonly storeHost: Buffer
   readonly topics: TopicConfigs
@@ -338,7 +338,7 @@ export class Transactions implements Capability {
   #warnOfExpired(): void {
     const { logger, offsets, store } = this.#parts
     const saved = offsets.get(TRANSACTION_GROUP, TRANSACTION_HALF_TOPIC, 0)
-    const first = store.minQueueOffset(TRANSACTION_HALF_TOPIC, 0)
+    const first = store.reads.minOffsetSync(TRANSACTION_HALF_TOPIC, 0)
     if (saved < 0 || saved >= first) return
     logger.warn(`half messages ${saved} to ${first - 1} have expired, possibly while undecided`)
   }
@@ -346,7 +346,7 @@ export class Transactions implements Capability {
   #warnOfRocksDb(): void {
     const { logger, store } = this.#parts
     const count =
-      store.maxQueueOffset(ROCKSDB_HALF_TOPIC, 0) - store.minQueueOffset(ROCKSDB_HALF_TOPIC, 0)
+      store.maxQueueOffset(ROCKSDB_HALF_TOPIC, 0) - store.reads.minOffsetSync(ROCKSDB_HALF_TOPIC, 0)
     if (count <= 0) return
     logger.warn(
       `${count} transactional messages in ${ROCKSDB_HALF_TOPIC} are left alone: RocketMQ kept ` +

@@ -4,7 +4,7 @@ import { KEY_SEPARATOR, PropertyName } from '../../../engine/format/message-cons
 import { parseOffsetMessageId } from '../../../engine/format/message-id.ts'
 import { decodeMessage, type StoredMessage } from '../../../engine/format/stored-message.ts'
 import { DelayLevels } from '../../../engine/queue/delay-levels.ts'
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import type { Store } from '../../../workers/store/store.ts'
 import { SCHEDULE_TOPIC, TIMER_TOPIC } from '../../protocol/system-topics.ts'
 import type { WaitingMessage } from '../../protocol/waiting-message.ts'
 import { messageAt, messagesByKey } from '../base/messages-by-key.ts'
@@ -25,7 +25,7 @@ const { KEYS, REAL_QUEUE_ID, REAL_TOPIC, TAGS } = PropertyName
 const { TIMER_DELIVER_MS, TIMER_OUT_MS, UNIQ_CLIENT_MESSAGE_ID_KEYIDX } = PropertyName
 
 export interface StoredWaitingParts {
-  readonly store: ThreadedStore
+  readonly store: Store
   readonly schedule: ScheduleService
   readonly timer: TimerService
   readonly deletions: Pick<TopicDeletions, 'offsetOf'>

@@ -4,7 +4,8 @@
  *
  *     0.1767225600.5200,3.120,5.18    second and position in the wheel; queue offsets of levels
  */
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+
+import type { Store } from '../../../workers/store/store.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import type {
   ListWaitingMessagesRequestHeader,
@@ -20,7 +21,7 @@ import { isWanted, LevelSource, type WaitingSource, WheelSource } from './waitin
 const POSITION = /^\d+\.\d{1,15}(\.\d{1,15})?(,\d+\.\d{1,15})*$/
 
 export interface WaitingListParts {
-  readonly store: ThreadedStore
+  readonly store: Store
   readonly schedule: ScheduleService
   readonly timer: TimerService
   readonly stored: StoredWaiting

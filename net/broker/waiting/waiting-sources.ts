@@ -7,7 +7,7 @@ import {
 } from '../../../engine/format/stored-message.ts'
 import { TIMER_RECORD_BYTES } from '../../../engine/format/timer-format.ts'
 import type { WheelPlace, WheelScan } from '../../../engine/timer/wheel-scan.ts'
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import type { Store } from '../../../workers/store/store.ts'
 import { SCHEDULE_TOPIC } from '../../protocol/system-topics.ts'
 import type { WaitingMessage } from '../../protocol/waiting-message.ts'
 import type { ReadBudget } from '../base/read-budget.ts'
@@ -26,7 +26,7 @@ export interface WaitingFilter {
 }
 
 export interface WaitingSourceParts {
-  readonly store: ThreadedStore
+  readonly store: Store
   readonly stored: StoredWaiting
   readonly filter: WaitingFilter
   readonly budget: ReadBudget

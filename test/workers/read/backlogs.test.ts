@@ -311,14 +311,14 @@ it('searches cold queue files without a blocking read', async () => {
 it('finds the start of a cold queue after a deletion, without a blocking read', async () => {
   const { disk, reader, offsets, stepped } = new Backlog()
   const queue = stepped.store.readableQueue('T', 0)
-  expect(reader.recentMinOffset('T', 0)).toBe(0)
+  expect(reader.recentMinOffsetSync('T', 0)).toBe(0)
   for (const index of ALL) disk.coldPaths.add(queue.fileRange(index, 1).path)
   stepped.store.log.segments.shift()
-  expect(reader.recentMinOffset('T', 0)).toBe(0)
+  expect(reader.recentMinOffsetSync('T', 0)).toBe(0)
   expect(reader.findMinOffset(queue)).toBe(reader.findMinOffset(queue))
   const first = offsets.findIndex((offset) => offset >= SEGMENT_BYTES)
   expect(await reader.readMinOffset('T', 0)).toBe(first)
-  expect([reader.recentMinOffset('T', 0), disk.blockingCount]).toEqual([first, 0])
+  expect([reader.recentMinOffsetSync('T', 0), disk.blockingCount]).toEqual([first, 0])
 })
 
 it('bounds what is read ahead of many readers, and frees it when they are gone', async () => {

@@ -1,6 +1,6 @@
 /** The members of a broadcasting group that consume one topic. */
 import { performance } from '../../../../engine/base/real-timers.ts'
-import type { ThreadedStore } from '../../../../workers/store/threaded-store.ts'
+import type { Store } from '../../../../workers/store/store.ts'
 import { RetryKind } from '../../../protocol/pop/retry-topics.ts'
 import { type ConsumerOffsets, offsetKeyOf } from '../../offsets/consumer-offsets.ts'
 import type { GroupTopics } from '../../offsets/group-topics.ts'
@@ -18,7 +18,7 @@ export const SILENCE_MS = 90_000
 const QUEUES_PER_WEIGHT = 4
 
 export interface AudienceParts {
-  readonly store: Pick<ThreadedStore, 'maxQueueOffset'>
+  readonly store: Pick<Store, 'maxQueueOffset'>
   readonly offsets: ConsumerOffsets
   readonly groupTopics: Pick<GroupTopics, 'noteUse' | 'startOf'>
   readonly topics: Pick<TopicConfigs, 'find'>

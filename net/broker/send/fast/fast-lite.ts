@@ -6,7 +6,7 @@ import { lightNameOf } from '../../../../engine/format/light-names.ts'
 import { RepeatedText } from '../../../../engine/format/repeated-text.ts'
 import type { LinearMemory } from '../../../../engine/simd/linear-memory.ts'
 import { writePropertiesTail } from '../../../../engine/stream/stream-names.ts'
-import type { LightQueues } from '../../../../workers/streams/light-queues.ts'
+import type { LightQueues } from '../../../../workers/store/store.ts'
 import { dispatchHeadOf } from '../../base/light-dispatch.ts'
 import type { LightAdmission } from '../light-admission.ts'
 

@@ -1,8 +1,8 @@
 import { NumberedItems } from '../../../../engine/base/numbered-items.ts'
 import { I32_BYTES, MIB } from '../../../../engine/base/units.ts'
-import type { QueueTail, TailMirror } from '../../../../engine/log/queue-tail.ts'
 import type { LinearMemory } from '../../../../engine/simd/linear-memory.ts'
 import { NameTable } from '../../../../engine/simd/name-table.ts'
+import type { QueueTail, TailMirror } from '../../../../workers/store/store.ts'
 import type { LatencyCounter, PutCounter, PutPlace } from '../../base/put-hooks.ts'
 import type { SendTarget } from '../send-target.ts'
 import {

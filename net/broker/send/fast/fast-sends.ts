@@ -14,11 +14,11 @@
  */
 import { assert } from '../../../../engine/base/assert.ts'
 import { I32_BYTES, KIB, SECOND_MS } from '../../../../engine/base/units.ts'
-import type { CommitLog, StagingRoom } from '../../../../engine/log/commit-log.ts'
 import { copyBytes } from '../../../../engine/simd/copy-bytes.ts'
 import type { Call, LinearMemory } from '../../../../engine/simd/linear-memory.ts'
 import { NameTable } from '../../../../engine/simd/name-table.ts'
 import { OVERRUN_BYTES } from '../../../../engine/simd/overrun.ts'
+import type { Log, StagingRoom } from '../../../../workers/store/store.ts'
 import type { RequestScanner } from '../../../protocol/scanner/request-scanner.ts'
 import type { Connection } from '../../../remoting/connection.ts'
 import type { FrameGuard } from '../../access/frames/frame-guard.ts'
@@ -51,7 +51,7 @@ export interface FastHooks {
 
 export interface FastSendsParts extends FastLiteParts {
   readonly config: BrokerConfig
-  readonly log: CommitLog
+  readonly log: Log
   /** The broker's address as records store it. */
   readonly storeHost: Buffer
   readonly scanner: RequestScanner

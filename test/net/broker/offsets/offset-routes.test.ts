@@ -151,7 +151,7 @@ describe('a query', () => {
   test('of a queue whose first messages have expired finds nothing', async () => {
     append()
     append()
-    vi.spyOn(store, 'minQueueOffset').mockReturnValue(1)
+    vi.spyOn(store.reads, 'minOffsetSync').mockReturnValue(1)
     const answer = await query()
     expect(answer.code).toBe(ResponseCode.QUERY_NOT_FOUND)
     expect(answer.remark).toBe(
@@ -163,7 +163,7 @@ describe('a query', () => {
     expect(offsetIn(await query())).toBe('0')
     expect((await query({ setZeroIfNotFound: 'false' })).code).toBe(ResponseCode.QUERY_NOT_FOUND)
     append()
-    vi.spyOn(store, 'minQueueOffset').mockReturnValue(1)
+    vi.spyOn(store.reads, 'minOffsetSync').mockReturnValue(1)
     expect(offsetIn(await query())).toBe('1')
   })
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import { type OffsetWaiter, WaiterRing } from '../../../engine/log/waiter-ring.ts'
-import { SeededRandom } from '../../helpers/seeded-random.ts'
+import { type OffsetWaiter, WaiterRing } from '../../../../net/broker/send/waiter-ring.ts'
+import { SeededRandom } from '../../../helpers/seeded-random.ts'
 
 describe('entries that wait for an offset', () => {
   it('are released in order and once, whatever happens in between (seeded)', () => {

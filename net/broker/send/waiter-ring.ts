@@ -1,4 +1,4 @@
-import { assert } from '../base/assert.ts'
+import { assert } from '../../../engine/base/assert.ts'
 
 /** A slot of the ring. Each slot is one reused object. */
 export interface OffsetWaiter {
