@@ -7,7 +7,7 @@
 import type { Logger } from '../../../engine/base/logger.ts'
 import { performance, systemClock } from '../../../engine/base/real-timers.ts'
 import { flawOfLiteTopic, lightNameOf, liteTopicOf } from '../../../engine/format/light-names.ts'
-import type { LightQueues } from '../../../workers/streams/light-queues.ts'
+import type { LightQueues } from '../../../workers/store/store.ts'
 import {
   LITE_ACTIONS,
   LITE_KEPT_MS,
@@ -78,7 +78,7 @@ export class LiteConsumers implements Capability {
     const { groups, light, offsets, pops } = parts
     this.#parts = parts
     pops.onLightReadable = (name, group, isRead) => this.#announce(name, group, isRead)
-    offsets.onLightMove = (group, name) => this.#announce(name, group, false)
+    offsets.light.onMove = (group, name) => this.#announce(name, group, false)
     this.#unlisten = [
       groups.onChange((names) => this.#onGroupsChange(names)),
       light.listen({

@@ -1,7 +1,7 @@
 /**
  * The offsets that consumer groups have committed, in `config/consumerOffset.json`
  * (ConsumerOffsetManager). Those in light queues are in `light-offsets.ts`: the calls for one queue
- * cover them, but lists and the events `onUse` and `onRemoved` do not.
+ * cover them, but lists and the event `onRemoved` do not.
  */
 
 import { join } from 'node:path'
@@ -24,7 +24,13 @@ import { TableVersion } from '../base/table-version.ts'
 import type { ListedOffsets } from './light-listing.ts'
 import { LightOffsets, type LightStore } from './light-offsets.ts'
 import { OffsetResets } from './offset-resets.ts'
-import { OFFSET_UNKNOWN, OffsetTable, SEPARATOR, topicAndGroup } from './offset-table.ts'
+import {
+  type CommittedOffsets,
+  OFFSET_UNKNOWN,
+  OffsetTable,
+  SEPARATOR,
+  topicAndGroup,
+} from './offset-table.ts'
 import { type PopProgress, PopTable } from './pop-table.ts'
 
 export { OFFSET_UNKNOWN, topicAndGroup }
@@ -64,19 +70,14 @@ export class ConsumerOffsets implements ReplicatedTable {
   /** The queues of the members of broadcasting groups, by `topic@group@client`. */
   readonly members = new PopTable()
   /** @internal */
+  readonly plain: OffsetTable
+  /** @internal */
   readonly light: LightOffsets
   /** Called for each commit that changes an offset. */
   onCommit: ((key: string, queueId: number, offset: number) => void) | undefined
-  /** Called before a consumer or an operator sets an offset, also to the value that it has. */
-  onUse: ((key: string) => void) | undefined
   onRemoved: ((key: string) => void) | undefined
-  /** Called after anything but POP has moved an offset in a light queue. */
-  onLightMove: ((group: string, name: string) => void) | undefined
   readonly #file: ConfigFile<ConsumerOffsetTable>
   readonly #logger: Logger
-  readonly #table = new OffsetTable()
-  /** `topic@group` → queue id → offset. */
-  readonly #offsets = this.#table.entries
   readonly #version = new TableVersion()
   /** There are changes since the last version. */
   #isChanged = false
@@ -93,6 +94,7 @@ export class ConsumerOffsets implements ReplicatedTable {
       logger,
     })
     this.#logger = logger
+    this.plain = new OffsetTable(logger)
     const saved = this.#file.load()
     const resetsPath =
       workDirectory === undefined ? undefined : join(workDirectory, 'offset-resets.json')
@@ -106,8 +108,12 @@ export class ConsumerOffsets implements ReplicatedTable {
   get(group: string, topic: string, queueId: number): number {
     const reset = this.resets.get(group, topic, queueId)
     if (reset !== undefined) return reset.offset
-    if (this.light.has(topic) && queueId === 0) return this.light.get(topic + SEPARATOR + group)
-    return this.#offsets.get(topic + SEPARATOR + group)?.get(queueId) ?? OFFSET_UNKNOWN
+    return this.#tableOf(topic).offsetOf(topic + SEPARATOR + group, queueId)
+  }
+
+  /** False while the offsets in a topic cannot be looked up. */
+  isReady(topic: string): boolean {
+    return this.#tableOf(topic).isReady
   }
 
   /** Sets the offset of a group, unless it was {@link reset} and does not know it yet. */
@@ -130,30 +136,21 @@ export class ConsumerOffsets implements ReplicatedTable {
     clientAddress: string,
   ): void {
     if (this.isReset(group, topic, queueId)) return
-    if (this.light.has(topic)) {
-      if (queueId !== 0 || !this.light.commit(key, offset)) return
-      this.#noteCommit(key, queueId, offset)
-      return this.onLightMove?.(group, topic)
-    }
-    this.onUse?.(key)
-    const queues = this.#table.open(key)
-    const before = queues.get(queueId)
-    if (before === offset) return
-    if (before !== undefined && offset < before) {
-      this.#logger.warn(
-        `${clientAddress} moves group ${group} back on ${topic} queue ${queueId}: ` +
-          `${before} to ${offset}`,
-      )
-    }
-    queues.set(queueId, offset)
-    this.#noteCommit(key, queueId, offset)
+    const table = this.#tableOf(topic)
+    table.onUse?.(key)
+    if (!table.commit(key, queueId, offset, clientAddress)) return
+    this.popped.discard(key, queueId)
+    this.#noteChange(key)
+    this.onCommit?.(key, queueId, offset)
+    table.onMove?.(group, topic)
   }
 
   /** Notes a change in a queue that is attached to {@link popped}. */
   commitPopped({ key, queueId, committedOffset, inFlightCount }: PopProgress): void {
-    this.#set(key, queueId, committedOffset)
-    // The key of a light queue has no other queue. A save need not visit thousands of idle ones.
-    if (inFlightCount === 0 && this.light.has(key)) this.popped.encoded.noteAbsent(key)
+    const table = this.#tableOf(key)
+    table.setOffset(key, queueId, committedOffset)
+    // A save need not visit thousands of idle light queues.
+    if (inFlightCount === 0 && table.hasOneQueue) this.popped.encoded.noteAbsent(key)
     else this.popped.encoded.note(key)
     this.#noteChange(key)
   }
@@ -174,12 +171,14 @@ export class ConsumerOffsets implements ReplicatedTable {
    * one of them pulls from there, see {@link pendingReset} (assignResetOffset).
    */
   reset(group: string, topic: string, queueId: number, offset: number): void {
-    if (!this.light.has(topic)) this.onUse?.(topic + SEPARATOR + group)
+    const key = offsetKeyOf(topic, group)
+    const table = this.#tableOf(topic)
+    table.onUse?.(key)
     this.resets.set(group, topic, queueId, { offset })
-    this.#set(topic + SEPARATOR + group, queueId, offset)
-    this.popped.discard(topic + SEPARATOR + group, queueId)
-    this.#noteChange(topic + SEPARATOR + group)
-    if (this.light.has(topic)) this.onLightMove?.(group, topic)
+    table.setOffset(key, queueId, offset)
+    this.popped.discard(key, queueId)
+    this.#noteChange(key)
+    table.onMove?.(group, topic)
   }
 
   /**
@@ -220,16 +219,18 @@ export class ConsumerOffsets implements ReplicatedTable {
   clone(sourceGroup: string, targetGroup: string, topic: string): void {
     const queues = this.committedIn(topic + SEPARATOR + sourceGroup)
     if (queues === undefined) return
-    if (!this.light.has(topic)) this.onUse?.(topic + SEPARATOR + targetGroup)
+    const key = offsetKeyOf(topic, targetGroup)
+    const table = this.#tableOf(topic)
+    table.onUse?.(key)
     for (const queueId of queues.keys()) this.resets.remove(targetGroup, topic, queueId)
-    this.#setAll(topic + SEPARATOR + targetGroup, new Map(queues))
-    this.#noteDecision(topic + SEPARATOR + targetGroup)
-    if (this.light.has(topic)) this.onLightMove?.(targetGroup, topic)
+    table.setQueues(key, new Map(queues))
+    this.#noteDecision(key)
+    table.onMove?.(targetGroup, topic)
   }
 
   /** All committed offsets. {@link topicAndGroup} reads the keys. */
   get entries(): Iterable<readonly [key: string, queues: ReadonlyMap<number, number>]> {
-    return this.#offsets
+    return this.plain.entries
   }
 
   /** The committed offset of each queue. */
@@ -239,9 +240,7 @@ export class ConsumerOffsets implements ReplicatedTable {
 
   /** The same by `topic@group`; undefined without any. */
   committedIn(key: string): ReadonlyMap<number, number> | undefined {
-    if (!this.light.has(key)) return this.#offsets.get(key)
-    const offset = this.light.get(key)
-    return offset === OFFSET_UNKNOWN ? undefined : new Map([[0, offset]])
+    return this.#tableOf(key).queuesOf(key)
   }
 
   snapshot(keys: TableKeys): Buffer {
@@ -249,7 +248,7 @@ export class ConsumerOffsets implements ReplicatedTable {
     this.#noteVersion()
     return encodeBody(ConsumerOffsetTable, {
       dataVersion: this.#version.value,
-      offsetTable: entriesOf(this.#offsets, keys),
+      offsetTable: entriesOf(this.plain.entries, keys),
       popTable: this.popped.encode(keys),
       memberTable: this.members.encode(keys),
       lightTable: this.light.snapshot(keys),
@@ -272,7 +271,7 @@ export class ConsumerOffsets implements ReplicatedTable {
       const own = this.committedIn(key)
       for (const [queueId, offset] of queues) {
         if (offset <= (own?.get(queueId) ?? OFFSET_UNKNOWN)) continue
-        this.#set(key, queueId, offset)
+        this.#tableOf(key).setOffset(key, queueId, offset)
         this.popped.discard(key, queueId)
         this.#noteChange(key)
       }
@@ -281,18 +280,17 @@ export class ConsumerOffsets implements ReplicatedTable {
 
   /** Topics for which the group has committed offsets. */
   topicsOf(group: string): string[] {
-    return this.#table.index.ofGroup(group).map((key) => topicAndGroup(key)[0])
+    return this.plain.index.ofGroup(group).map((key) => topicAndGroup(key)[0])
   }
 
   /** Groups that have committed offsets for the topic. */
   groupsOf(topic: string): string[] {
-    if (this.light.has(topic)) return this.light.groupsOf(topic)
-    return this.#table.index.ofTopic(topic).map((key) => topicAndGroup(key)[1])
+    return this.#tableOf(topic).groupsOf(topic)
   }
 
   /** Removes the offsets of a topic, and keeps its resets. */
   removeOffsetsOf(topic: string): void {
-    this.#remove(this.#table.index.ofTopic(topic))
+    this.#remove(this.plain.index.ofTopic(topic))
     if (this.light.removeParent(topic)) this.resets.journal.note(topic)
   }
 
@@ -302,7 +300,7 @@ export class ConsumerOffsets implements ReplicatedTable {
   }
 
   removeGroup(group: string): void {
-    this.#remove(this.#table.index.ofGroup(group))
+    this.#remove(this.plain.index.ofGroup(group))
     if (this.light.removeGroup(group)) this.#noteDecision(SEPARATOR + group)
     this.resets.removeReader(group)
   }
@@ -314,7 +312,7 @@ export class ConsumerOffsets implements ReplicatedTable {
    */
   clamp(endOf: (topic: string, queueId: number) => number): boolean {
     let isMoved = false
-    for (const [key, queues] of this.#offsets) {
+    for (const [key, queues] of this.plain.entries) {
       const topic = key.slice(0, key.indexOf(SEPARATOR))
       for (const [queueId, offset] of queues) {
         const end = endOf(topic, queueId)
@@ -356,7 +354,7 @@ export class ConsumerOffsets implements ReplicatedTable {
       pieces === undefined ? [] : [Buffer.from(`,"${name}":`), ...pieces]
     return Buffer.concat([
       Buffer.from(`{"dataVersion":${version.toString()}`),
-      ...member('offsetTable', objectOf(this.#table.encoded.pieces(), listed?.offsetTable)),
+      ...member('offsetTable', objectOf(this.plain.encoded.pieces(), listed?.offsetTable)),
       ...member('lmqOffsetTable', listed && objectOf(undefined, listed.lmqOffsetTable)),
       ...member('popTable', this.popped.encoded.pieces()),
       ...member('memberTable', this.members.encoded.pieces()),
@@ -365,25 +363,14 @@ export class ConsumerOffsets implements ReplicatedTable {
     ])
   }
 
-  #set(key: string, queueId: number, offset: number): void {
-    if (!this.light.has(key)) this.#table.open(key).set(queueId, offset)
-    else if (queueId === 0) this.light.set(key, offset)
-  }
-
-  #setAll(key: string, queues: Map<number, number>): void {
-    if (!this.light.has(key)) this.#table.set(key, queues)
-    else for (const [queueId, offset] of queues) this.#set(key, queueId, offset)
-  }
-
-  #noteCommit(key: string, queueId: number, offset: number): void {
-    this.popped.discard(key, queueId)
-    this.#noteChange(key)
-    this.onCommit?.(key, queueId, offset)
+  /** @param topic or a key that begins with it */
+  #tableOf(topic: string): CommittedOffsets {
+    return this.light.has(topic) ? this.light : this.plain
   }
 
   #noteChange(key: string): void {
     this.#isChanged = true
-    if (!this.light.has(key)) this.#table.encoded.note(key)
+    this.#tableOf(key).noteChange?.(key)
     this.journal.note(key)
   }
 
@@ -405,7 +392,7 @@ export class ConsumerOffsets implements ReplicatedTable {
 
   #remove(keys: readonly string[]): void {
     for (const key of keys) {
-      this.#table.delete(key)
+      this.plain.delete(key)
       this.#noteDecision(key)
       this.onRemoved?.(key)
     }
@@ -413,12 +400,12 @@ export class ConsumerOffsets implements ReplicatedTable {
 
   #replace(table: ConsumerOffsetTable, keys: TableKeys): void {
     const { offsetTable, lmqOffsetTable = [] } = table
-    for (const key of keys ?? [...this.#offsets.keys()]) {
-      if (!offsetTable.has(key)) this.#table.delete(key)
+    for (const key of keys ?? [...this.plain.entries.keys()]) {
+      if (!offsetTable.has(key)) this.plain.delete(key)
     }
     this.light.adopt(table.lightTable, keys)
-    for (const [key, queues] of offsetTable) this.#setAll(key, queues)
-    for (const [key, offset] of lmqOffsetTable) this.#set(key, 0, offset)
+    for (const [key, queues] of offsetTable) this.#tableOf(key).setQueues(key, queues)
+    for (const [key, offset] of lmqOffsetTable) this.#tableOf(key).setOffset(key, 0, offset)
     this.popped.adopt(table.popTable, keys)
     this.members.adopt(table.memberTable, keys)
     this.#version.restore(table.dataVersion)

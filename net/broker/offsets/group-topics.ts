@@ -139,7 +139,7 @@ export class GroupTopics implements Capability {
       logger,
     })
     for (const [key, entry] of this.#file.load() ?? []) this.#place(key, entry)
-    offsets.onUse = (key) => this.noteUse(key)
+    offsets.plain.onUse = (key) => this.noteUse(key)
     offsets.onRemoved = (key) => {
       if (this.#entries.get(key)?.state === 'left') this.#change(key, undefined)
     }

@@ -13,14 +13,14 @@ import { isLightName, liteTopicOf } from '../../../engine/format/light-names.ts'
 import type { GroupOffsets } from '../../../engine/stream/group-offsets.ts'
 import type { StreamWatcher } from '../../../engine/stream/live-streams.ts'
 import type { StreamIndex } from '../../../engine/stream/stream-index.ts'
-import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
+import type { Store } from '../../../workers/store/store.ts'
 import type { LightOffsetTable } from '../../protocol/consumer-offset.ts'
 import type { TableKeys } from '../base/table.ts'
 import type { OffsetResets } from './offset-resets.ts'
-import { OFFSET_UNKNOWN, SEPARATOR, topicAndGroup } from './offset-table.ts'
+import { type CommittedOffsets, OFFSET_UNKNOWN, SEPARATOR, topicAndGroup } from './offset-table.ts'
 import type { PopTable } from './pop-table.ts'
 
-export type LightStore = Pick<ThreadedStore, 'light' | 'streams' | 'log'>
+export type LightStore = Pick<Store, 'light' | 'streams' | 'log'>
 
 export interface LightOffsetsParts {
   /** Without light queues in it, the recent offsets are only kept for a later start. */
@@ -42,7 +42,9 @@ export interface RecentOffset {
   idleSeconds: number
 }
 
-export class LightOffsets implements StreamWatcher {
+export class LightOffsets implements CommittedOffsets, StreamWatcher {
+  readonly hasOneQueue = true
+  onMove: CommittedOffsets['onMove']
   /** Called when there is one more recent offset. */
   onAdded: (() => void) | undefined
   /** Grows whenever an offset is no longer recent. */
@@ -84,11 +86,17 @@ export class LightOffsets implements StreamWatcher {
   }
 
   /** @throws {StoreError} `STORE_NOT_READY` while the streams are rebuilt */
-  get(key: string): number {
+  offsetOf(key: string, queueId: number): number {
+    if (queueId !== 0) return OFFSET_UNKNOWN
     const recent = this.#recent.get(key)
     if (recent !== undefined) return recent.offset
     const [name, group] = topicAndGroup(key)
     return this.at(group, this.#queues.idOf(name))
+  }
+
+  queuesOf(key: string): ReadonlyMap<number, number> | undefined {
+    const offset = this.offsetOf(key, 0)
+    return offset === OFFSET_UNKNOWN ? undefined : new Map([[0, offset]])
   }
 
   /** The committed offset in a stream, or {@link OFFSET_UNKNOWN}. */
@@ -105,7 +113,7 @@ export class LightOffsets implements StreamWatcher {
     return this.#recentById.has(id)
   }
 
-  /** The groups with an offset in a queue. @throws as {@link get} */
+  /** The groups with an offset in a queue. @throws as {@link offsetOf} */
   groupsOf(name: string): string[] {
     return this.groupsAt(this.#queues.idOf(name))
   }
@@ -134,8 +142,8 @@ export class LightOffsets implements StreamWatcher {
     return [...groups]
   }
 
-  /** Sets an offset. The caller notes the change. */
-  set(key: string, offset: number): void {
+  setOffset(key: string, queueId: number, offset: number): void {
+    if (queueId !== 0) return
     let recent = this.#recent.get(key)
     if (recent === undefined) {
       const [name, group] = topicAndGroup(key)
@@ -148,17 +156,19 @@ export class LightOffsets implements StreamWatcher {
     this.idOf(recent)
   }
 
-  /**
-   * {@link set} for a client's offset, which may be from before the release of the name.
-   * @returns whether that changes anything
-   */
-  commit(key: string, offset: number): boolean {
+  setQueues(key: string, queues: Map<number, number>): void {
+    for (const [queueId, offset] of queues) this.setOffset(key, queueId, offset)
+  }
+
+  /** A client's offset may be from before the release of the name. */
+  commit(key: string, queueId: number, offset: number): boolean {
+    if (queueId !== 0) return false
     const queues = this.#queues
     const isEndKnown = this.#isLeading && queues.isReady
     const end = isEndKnown ? queues.streams.nextOffset(queues.idOf(topicAndGroup(key)[0])) : offset
     const limited = Math.max(0, Math.min(offset, end))
-    if (queues.isReady && limited === this.get(key)) return false
-    this.set(key, limited)
+    if (queues.isReady && limited === this.offsetOf(key, 0)) return false
+    this.setOffset(key, 0, limited)
     return true
   }
 
@@ -257,7 +267,7 @@ export class LightOffsets implements StreamWatcher {
   /** Replaces the recent offsets with these keys. */
   adopt(table: LightOffsetTable | undefined, keys: TableKeys): void {
     for (const key of keys ?? this.#recent.keys()) this.#delete(key)
-    table?.keys.forEach((key, at) => this.set(key, table.offsets[at] ?? 0))
+    table?.keys.forEach((key, at) => this.setOffset(key, 0, table.offsets[at] ?? 0))
     this.#removedGroups = table?.removedGroups ?? new Map<string, number>()
     this.#logOffset = table?.logOffset
   }

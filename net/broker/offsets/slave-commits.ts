@@ -90,7 +90,7 @@ export class SlaveCommits implements Capability {
     const { offsets } = this.#parts
     const [topic, group] = topicAndGroup(key)
     // Its consumer commits again.
-    if (offsets.light.has(topic) && !offsets.light.isReady) return false
+    if (!offsets.isReady(topic)) return false
     return offset > offsets.get(group, topic, queueId) && !offsets.isReset(group, topic, queueId)
   }
 
