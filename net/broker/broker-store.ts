@@ -1,6 +1,6 @@
 import type { ThreadedStore } from '../../workers/store/threaded-store.ts'
 
-/** The store of a broker as programs see it. Members that the engine gains stay internal. */
+/** The released members of `broker.store`. The list is closed, see `scripts/api-report.ts`. */
 export interface BrokerStore
   extends Pick<
     ThreadedStore,

@@ -96,7 +96,10 @@ export class Broker extends Lifecycle {
     return this.#roles.instance.config
   }
 
-  /** The store. A broker that is demoted, or cuts its log, closes it and opens another one. */
+  /**
+   * A broker that is demoted, or cuts its log, closes its store and opens another one.
+   * @deprecated Exposes the store's internals. It keeps working, but prefer a client or `AdminClient`.
+   */
   get store(): BrokerStore {
     return this.#roles.instance.store
   }

@@ -10,6 +10,8 @@ interface Declaration {
   /** Without comments. */
   readonly text: string
   readonly uses: readonly Place[]
+  /** The uses outside of {@link STORE_MEMBER}. */
+  readonly supportedUses: readonly Place[]
 }
 
 interface Module {
@@ -20,9 +22,15 @@ interface Module {
   readonly exports: string[]
 }
 
+/** `broker.store` and `LogStore.open`, with their comments. */
+const STORE_MEMBER =
+  /^( +)\/\*\*(?:(?!\*\/)[\s\S])*?@deprecated Exposes the store's internals[\s\S]*?\*\/\r?\n(?:.*\r?\n)*?\1\S.*;\r?\n/gm
+
+/** `internals` are the declarations that only {@link STORE_MEMBER} leads to. */
 export function reachableDeclarations(paths: readonly string[]): {
   exportsByPath: Map<string, string[]>
   declarations: string[]
+  internals: string[]
 } {
   const modules = new Map<string, Module>()
   const moduleAt = (path: string): Module => {
@@ -30,21 +38,28 @@ export function reachableDeclarations(paths: readonly string[]): {
     return modules.get(path)!
   }
   const exportsByPath = new Map(paths.map((path) => [path, moduleAt(path).exports.toSorted()]))
-  const waiting = [...exportsByPath].flatMap(([path, names]) =>
+  const exported = [...exportsByPath].flatMap(([path, names]) =>
     names.map((name): Place => [path, name]),
   )
-  const found = new Map<Declaration, string>()
-  for (const [path, name] of waiting) {
-    const { declarations, links } = moduleAt(path)
-    const link = links.get(name)
-    if (link !== undefined) waiting.push(link)
-    for (const declaration of declarations.get(name) ?? []) {
-      if (!found.has(declaration)) waiting.push(...declaration.uses)
-      found.set(declaration, `${name} ${declaration.text}`)
+  const follow = (next: (declaration: Declaration) => readonly Place[]) => {
+    const found = new Map<Declaration, string>()
+    const waiting = [...exported]
+    for (const [path, name] of waiting) {
+      const { declarations, links } = moduleAt(path)
+      const link = links.get(name)
+      if (link !== undefined) waiting.push(link)
+      for (const declaration of declarations.get(name) ?? []) {
+        if (!found.has(declaration)) waiting.push(...next(declaration))
+        found.set(declaration, `${name} ${declaration.text}`)
+      }
     }
+    return found
   }
-  const sorted = [...found].sort(([, left], [, right]) => (left < right ? -1 : 1))
-  return { exportsByPath, declarations: sorted.map(([{ text }]) => text) }
+  const supported = follow(({ supportedUses }) => supportedUses)
+  const all = [...follow(({ uses }) => uses)].sort(([, left], [, right]) => (left < right ? -1 : 1))
+  const textsOf = (isSupported: boolean): string[] =>
+    all.filter(([one]) => supported.has(one) === isSupported).map(([{ text }]) => text)
+  return { exportsByPath, declarations: textsOf(true), internals: textsOf(false) }
 }
 
 function readModule(path: string): Module {
@@ -66,9 +81,13 @@ function readModule(path: string): Module {
     const node = statement.type === 'ExportNamedDeclaration' ? statement.declaration : statement
     const name = node === null ? undefined : nameOf(node)
     if (node === null || name === undefined) continue
-    const text = withoutComments(source.slice(node.start, node.end))
+    const written = source.slice(node.start, node.end)
+    const text = withoutComments(written)
     const uses = usesOf({ ...program, body: [statement] }, path, text)
-    declarations.set(name, [...(declarations.get(name) ?? []), { text: withoutPaths(text), uses }])
+    const words = new Set(withoutComments(written.replace(STORE_MEMBER, '')).match(/[\w$]+/g))
+    const supportedUses = uses.filter(([, used]) => words.has(used))
+    const declaration = { text: withoutPaths(text), uses, supportedUses }
+    declarations.set(name, [...(declarations.get(name) ?? []), declaration])
   }
   const exports = new Set(exported.flatMap(({ exportName }) => exportName.name ?? []))
   return { declarations, links, exports: [...exports] }

@@ -75,7 +75,7 @@ export class LogStore extends BackgroundLifecycle {
   readonly #logger: LimitedLogger
   #positions!: Positions
 
-  /** @ignore See {@link openStore}. */
+  /** @deprecated Exposes the store's internals. It keeps working, but prefer {@link openStore}. */
   static async open(store: ThreadedStore, { logger }: LogStoreOptions): Promise<LogStore> {
     const opened = new LogStore(store, logger ?? silentLogger)
     try {
