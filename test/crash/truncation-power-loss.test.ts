@@ -5,12 +5,12 @@
  */
 import { describe, expect, test } from 'vitest'
 import { silentLogger } from '../../engine/base/logger.ts'
-import { MemoryDisk } from '../../engine/file/memory-file-system.ts'
 import { hostOf } from '../../engine/format/host.ts'
 import { createRecordSource, recordBytes } from '../../engine/format/record-encoder.ts'
 import type { QueueTail } from '../../engine/log/queue-tail.ts'
 import { type TruncationPlan, truncateOpenStore } from '../../engine/store/open-truncation.ts'
 import { readAsJava } from '../helpers/java-reader.ts'
+import { MemoryDisk } from '../helpers/memory-disk/memory-disk.ts'
 import { PowerCut } from '../helpers/power-cut.ts'
 import { firstSeed } from '../helpers/rotation.ts'
 import { SeededRandom } from '../helpers/seeded-random.ts'

@@ -1,5 +1,5 @@
 import type { FileSystem } from '../../engine/file/file-system.ts'
-import type { MemoryDisk } from '../../engine/file/memory-file-system.ts'
+import type { MemoryDisk } from './memory-disk/memory-disk.ts'
 
 /** Makes each folder of the root a file system of its own, so that renames between them fail. */
 export function separated(disk: MemoryDisk): FileSystem {

@@ -1,4 +1,3 @@
-import { MemoryDisk } from '../../engine/file/memory-file-system.ts'
 import { segmentPath } from '../../engine/file/store-layout.ts'
 import { hostOf } from '../../engine/format/host.ts'
 import {
@@ -9,6 +8,7 @@ import {
 } from '../../engine/format/record-encoder.ts'
 import { BLANK_RECORD_BYTES } from '../../engine/format/record-format.ts'
 import { LogScanner } from '../../engine/log/log-scanner.ts'
+import { MemoryDisk } from './memory-disk/memory-disk.ts'
 
 const HOST = hostOf('10.0.0.1', 10911)
 const STORED_MS = 1_700_000_000_000

@@ -1,5 +1,5 @@
 import { readWholeFile } from '../../../engine/file/file-system.ts'
-import type { MemoryDisk } from '../../../engine/file/memory-file-system.ts'
+import type { MemoryDisk } from '../../helpers/memory-disk/memory-disk.ts'
 import { assertStore } from './store-checker.ts'
 
 /** Files that are replaced by a rename. The durable mark is not one of them. */

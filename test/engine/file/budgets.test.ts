@@ -2,10 +2,10 @@
 import { setImmediate } from 'node:timers/promises'
 import { expect, it, vi } from 'vitest'
 import { BudgetShare, Budgets, withBudgets } from '../../../engine/file/budgets.ts'
-import { MemoryDisk } from '../../../engine/file/memory-file-system.ts'
 import { LogSegment } from '../../../engine/log/log-segment.ts'
 import { MappedSegments } from '../../../engine/log/mapped-segments.ts'
 import { MappedPages } from '../../../engine/queue/mapped-pages.ts'
+import { MemoryDisk } from '../../helpers/memory-disk/memory-disk.ts'
 
 const COUNT_MAX = 160
 

@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest'
 import { DescriptorCache } from '../../../engine/file/descriptor-cache.ts'
-import { MemoryDisk } from '../../../engine/file/memory-file-system.ts'
+import { MemoryDisk } from '../../helpers/memory-disk/memory-disk.ts'
 import { SeededRandom } from '../../helpers/seeded-random.ts'
 
 const FILES = 12

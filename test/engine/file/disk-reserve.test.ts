@@ -4,8 +4,8 @@
 import { describe, expect, it } from 'vitest'
 import { MIB } from '../../../engine/base/units.ts'
 import { DiskReserve, withReserve } from '../../../engine/file/disk-reserve.ts'
-import { MemoryDisk } from '../../../engine/file/memory-file-system.ts'
 import { replaceSmallFile } from '../../../engine/file/replace-small-file.ts'
+import { MemoryDisk } from '../../helpers/memory-disk/memory-disk.ts'
 
 const WORK = '/root/agena'
 const FOLDER = `${WORK}/reserve`

@@ -2,9 +2,9 @@
 import { expect, test, vi } from 'vitest'
 import { GIB, MIB } from '../../../engine/base/units.ts'
 import { readWholeFile } from '../../../engine/file/file-system.ts'
-import { MemoryDisk } from '../../../engine/file/memory-file-system.ts'
 import { systemPageBytes } from '../../../engine/file/posix.ts'
 import { listIndexFiles } from '../../../engine/queue/index-store.ts'
+import { MemoryDisk } from '../../helpers/memory-disk/memory-disk.ts'
 import { SteppedStore } from '../../helpers/stepped-store.ts'
 
 const OPTIONS = {

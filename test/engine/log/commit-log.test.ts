@@ -1,7 +1,6 @@
 /** The appender on a simulated disk that counts writes and fails when told to. */
 import { describe, expect, it, vi } from 'vitest'
 import type { StoreError } from '../../../engine/base/errors.ts'
-import { MemoryDisk } from '../../../engine/file/memory-file-system.ts'
 import { createRecordSource, type RecordSource } from '../../../engine/format/record-encoder.ts'
 import { BLANK_RECORD_BYTES } from '../../../engine/format/record-format.ts'
 import { AppendOutcome } from '../../../engine/log/append-outcome.ts'
@@ -10,6 +9,7 @@ import { LogScanner, ScanStep } from '../../../engine/log/log-scanner.ts'
 import { LogSegment } from '../../../engine/log/log-segment.ts'
 import { LogSegments } from '../../../engine/log/log-segments.ts'
 import { QueueTail } from '../../../engine/log/queue-tail.ts'
+import { MemoryDisk } from '../../helpers/memory-disk/memory-disk.ts'
 
 const SEGMENT_BYTES = 64 * 1024
 const PAGE = 4096

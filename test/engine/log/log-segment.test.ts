@@ -1,7 +1,7 @@
 /** When a segment cannot be mapped, reads fail, and a later one tries again. */
 import { afterEach, expect, it, vi } from 'vitest'
-import { MemoryDisk } from '../../../engine/file/memory-file-system.ts'
 import { LogSegment } from '../../../engine/log/log-segment.ts'
+import { MemoryDisk } from '../../helpers/memory-disk/memory-disk.ts'
 import { SteppedStore } from '../../helpers/stepped-store.ts'
 
 const FAILURE = { code: 'STORE_MAPPING_FAILED', message: expect.stringMatching(/cannot map .*0$/) }

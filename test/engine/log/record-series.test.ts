@@ -4,11 +4,11 @@
  */
 
 import { afterEach, beforeEach, expect, it } from 'vitest'
-import { MemoryDisk } from '../../../engine/file/memory-file-system.ts'
 import { hostOf } from '../../../engine/format/host.ts'
 import { createRecordSource } from '../../../engine/format/record-encoder.ts'
 import { AppendOutcome } from '../../../engine/log/append-outcome.ts'
 import { RecordSeries } from '../../../engine/log/record-series.ts'
+import { MemoryDisk } from '../../helpers/memory-disk/memory-disk.ts'
 import { useFakeTimers, useRealTimers } from '../../helpers/product-timers.ts'
 import { SeededRandom } from '../../helpers/seeded-random.ts'
 import { segmentNames } from '../../helpers/segment-names.ts'

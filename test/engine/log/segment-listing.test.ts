@@ -1,7 +1,6 @@
 /** Files in the log's folder. Each row of the tables is tested with such files. */
 
 import { describe, expect, it } from 'vitest'
-import { MemoryDisk } from '../../../engine/file/memory-file-system.ts'
 import { segmentName } from '../../../engine/format/segment-name.ts'
 import {
   applySegmentRepairs,
@@ -12,6 +11,7 @@ import {
   SURPLUS_SEGMENTS,
 } from '../../../engine/log/segment-listing.ts'
 import { expectRowsTested } from '../../helpers/decision-rows.ts'
+import { MemoryDisk } from '../../helpers/memory-disk/memory-disk.ts'
 import { segmentNames } from '../../helpers/segment-names.ts'
 import { SteppedStore } from '../../helpers/stepped-store.ts'
 

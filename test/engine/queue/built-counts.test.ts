@@ -4,10 +4,10 @@
  */
 import { describe, expect, test, vi } from 'vitest'
 import { writeFully } from '../../../engine/file/file-system.ts'
-import { MemoryDisk } from '../../../engine/file/memory-file-system.ts'
 import { segmentPath } from '../../../engine/file/store-layout.ts'
 import { BuiltCounts } from '../../../engine/queue/built-counts.ts'
 import { unitBytesOf } from '../../../engine/queue/consume-queue-files.ts'
+import { MemoryDisk } from '../../helpers/memory-disk/memory-disk.ts'
 import { messagesOf, SteppedStore } from '../../helpers/stepped-store.ts'
 
 const OPTIONS = {

@@ -4,7 +4,6 @@
  */
 import { describe, expect, it, vi } from 'vitest'
 import { DescriptorCache } from '../../../engine/file/descriptor-cache.ts'
-import { MemoryDisk } from '../../../engine/file/memory-file-system.ts'
 import { createUnsyncedFiles, syncFiles } from '../../../engine/file/sync-files.ts'
 import {
   CONSUME_QUEUE_UNIT_BYTES,
@@ -15,6 +14,7 @@ import {
 import { ConsumeQueue } from '../../../engine/queue/consume-queue.ts'
 import { cutConsumeQueue, findQueueEnd } from '../../../engine/queue/consume-queue-files.ts'
 import { ConsumeQueueStore } from '../../../engine/queue/consume-queue-store.ts'
+import { MemoryDisk } from '../../helpers/memory-disk/memory-disk.ts'
 
 const UNITS_IN_FILE = 8
 const LOCATION = { directory: '/cq/T/3', fileBytes: UNITS_IN_FILE * CONSUME_QUEUE_UNIT_BYTES }

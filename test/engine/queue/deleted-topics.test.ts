@@ -4,8 +4,8 @@
  */
 import { expect, test } from 'vitest'
 import { makeDurableDirectory } from '../../../engine/file/durable-directory.ts'
-import { MemoryDisk } from '../../../engine/file/memory-file-system.ts'
 import { DeletedTopics } from '../../../engine/queue/deleted-topics.ts'
+import { MemoryDisk } from '../../helpers/memory-disk/memory-disk.ts'
 
 const FOLDER = '/agena'
 

@@ -3,7 +3,6 @@
  * several such files.
  */
 import { describe, expect, it } from 'vitest'
-import { MemoryDisk } from '../../../engine/file/memory-file-system.ts'
 import { storeLayout } from '../../../engine/file/store-layout.ts'
 import { createCheckpoint } from '../../../engine/format/checkpoint-format.ts'
 import { indexKeyHash } from '../../../engine/format/index-format.ts'
@@ -11,6 +10,7 @@ import { queryIndex } from '../../../engine/queue/index-query.ts'
 import { BUILT_INDEX, INDEX_FILES } from '../../../engine/queue/index-recovery.ts'
 import { saveCheckpoint } from '../../../engine/store/store-checkpoint.ts'
 import { expectRowsTested } from '../../helpers/decision-rows.ts'
+import { MemoryDisk } from '../../helpers/memory-disk/memory-disk.ts'
 import { SteppedStore } from '../../helpers/stepped-store.ts'
 
 const ROOT = '/store'

@@ -1,9 +1,9 @@
 /** The index: several files, look-ups by time, and recovery after a kill. */
 import { afterEach, describe, expect, it, vi } from 'vitest'
-import { MemoryDisk } from '../../../engine/file/memory-file-system.ts'
 import { createUnsyncedFiles } from '../../../engine/file/sync-files.ts'
 import { queryIndex } from '../../../engine/queue/index-query.ts'
 import { IndexStore, listIndexFiles } from '../../../engine/queue/index-store.ts'
+import { MemoryDisk } from '../../helpers/memory-disk/memory-disk.ts'
 import { SeededRandom } from '../../helpers/seeded-random.ts'
 
 const SIZE = { slotCount: 4, entryCount: 16 }

@@ -1,11 +1,11 @@
 /** Queues that get few units at a time: these go into mapped pages, within a limit. */
 import { describe, expect, it, vi } from 'vitest'
-import { MemoryDisk } from '../../../engine/file/memory-file-system.ts'
 import { createUnsyncedFiles, syncFiles } from '../../../engine/file/sync-files.ts'
 import { CONSUME_QUEUE_UNIT_BYTES } from '../../../engine/format/consume-queue-format.ts'
 import { findQueueEnd } from '../../../engine/queue/consume-queue-files.ts'
 import { ConsumeQueueStore } from '../../../engine/queue/consume-queue-store.ts'
 import { unitsOf } from '../../../engine/queue/queue-units.ts'
+import { MemoryDisk } from '../../helpers/memory-disk/memory-disk.ts'
 
 const TOPIC = Buffer.from('T')
 /** Several pages a file, the last of which the file does not fill. */

@@ -4,10 +4,10 @@
  */
 
 import { describe, expect, it } from 'vitest'
-import { MemoryDisk } from '../../../engine/file/memory-file-system.ts'
 import { segmentName } from '../../../engine/format/segment-name.ts'
 import { BUILT_UNITS, QUEUE_FILES } from '../../../engine/queue/queue-recovery.ts'
 import { expectRowsTested } from '../../helpers/decision-rows.ts'
+import { MemoryDisk } from '../../helpers/memory-disk/memory-disk.ts'
 import { segmentNames } from '../../helpers/segment-names.ts'
 import { SteppedStore } from '../../helpers/stepped-store.ts'
 

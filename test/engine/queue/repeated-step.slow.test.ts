@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { isDiskFull } from '../../../engine/file/disk-reserve.ts'
 import { readWholeFile } from '../../../engine/file/file-system.ts'
-import { MemoryDisk } from '../../../engine/file/memory-file-system.ts'
+import { MemoryDisk } from '../../helpers/memory-disk/memory-disk.ts'
 import { SteppedStore } from '../../helpers/stepped-store.ts'
 
 const ROOT = '/store'

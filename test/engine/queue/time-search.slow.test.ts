@@ -1,9 +1,9 @@
 /** Searches by time agree with a look at every record, however the clock was set. */
 import { expect, test } from 'vitest'
 import { removeFolder } from '../../../engine/file/folder-entries.ts'
-import { MemoryDisk } from '../../../engine/file/memory-file-system.ts'
 import { loadClockSteps } from '../../../engine/queue/clock-steps.ts'
 import { findQueueEdge, searchQueueByTime } from '../../../engine/queue/queue-time-search.ts'
+import { MemoryDisk } from '../../helpers/memory-disk/memory-disk.ts'
 import { SteppedStore } from '../../helpers/stepped-store.ts'
 
 const OPTIONS = {

@@ -1,6 +1,5 @@
 /** All results of a read by queue offset, and look-ups by time. */
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
-import { MemoryDisk } from '../../../engine/file/memory-file-system.ts'
 import { segmentPath } from '../../../engine/file/store-layout.ts'
 import { tagsCodeOfUtf8 } from '../../../engine/format/consume-queue-format.ts'
 import { createRecordView, readRecord } from '../../../engine/format/record-decoder.ts'
@@ -17,6 +16,7 @@ import { GetStatus } from '../../../engine/read/get-status.ts'
 import { TagsFilter } from '../../../engine/read/message-filter.ts'
 import { CACHED_MS } from '../../../engine/read/resident-blocks.ts'
 import type { StoreOptions } from '../../../engine/store/store-options.ts'
+import { MemoryDisk } from '../../helpers/memory-disk/memory-disk.ts'
 import { messagesOf, SteppedStore } from '../../helpers/stepped-store.ts'
 
 const ROOT = '/store'

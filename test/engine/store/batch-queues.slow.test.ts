@@ -4,11 +4,11 @@
  * Each batch is one record; its queue offset identifies it in the results.
  */
 import { describe, expect, it, vi } from 'vitest'
-import { MemoryDisk } from '../../../engine/file/memory-file-system.ts'
 import { BATCH_QUEUE_UNIT_BYTES } from '../../../engine/format/batch-queue-format.ts'
 import { tagsCodeOf } from '../../../engine/format/consume-queue-format.ts'
 import { GetStatus } from '../../../engine/read/get-status.ts'
 import { TagsFilter } from '../../../engine/read/message-filter.ts'
+import { MemoryDisk } from '../../helpers/memory-disk/memory-disk.ts'
 import { SeededRandom } from '../../helpers/seeded-random.ts'
 import { messagesOf, SteppedStore } from '../../helpers/stepped-store.ts'
 

@@ -2,10 +2,10 @@
 import { expect, test } from 'vitest'
 import { MIB } from '../../../engine/base/units.ts'
 import { DiskReserve, withReserve } from '../../../engine/file/disk-reserve.ts'
-import { MemoryDisk } from '../../../engine/file/memory-file-system.ts'
 import { takeStoreLock } from '../../../engine/file/store-lock.ts'
 import { saveIndexMark } from '../../../engine/queue/index-mark.ts'
 import { IndexStore } from '../../../engine/queue/index-store.ts'
+import { MemoryDisk } from '../../helpers/memory-disk/memory-disk.ts'
 
 const WORK = '/store/agena'
 

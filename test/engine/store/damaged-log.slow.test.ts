@@ -6,7 +6,6 @@
 import { describe, expect, it } from 'vitest'
 import type { StoreErrorCode } from '../../../engine/base/errors.ts'
 import { StoreError } from '../../../engine/base/errors.ts'
-import { MemoryDisk } from '../../../engine/file/memory-file-system.ts'
 import { storeLayout } from '../../../engine/file/store-layout.ts'
 import { createCheckpoint } from '../../../engine/format/checkpoint-format.ts'
 import { segmentName } from '../../../engine/format/segment-name.ts'
@@ -14,6 +13,7 @@ import { loadDurableMark, saveDurableMark } from '../../../engine/store/durable-
 import { loadCheckpoint, saveCheckpoint } from '../../../engine/store/store-checkpoint.ts'
 import type { StoreOptions } from '../../../engine/store/store-options.ts'
 import { repairStore } from '../../../engine/store/store-repair.ts'
+import { MemoryDisk } from '../../helpers/memory-disk/memory-disk.ts'
 import { segmentNames } from '../../helpers/segment-names.ts'
 import { SteppedStore } from '../../helpers/stepped-store.ts'
 

@@ -1,8 +1,8 @@
 /** Goal: the marks of an open store and of a loss need no new file, which a full XFS refuses. */
 import { expect, test, vi } from 'vitest'
-import { MemoryDisk } from '../../../engine/file/memory-file-system.ts'
 import { markOpen } from '../../../engine/store/abort-marker.ts'
 import { hasLostEnd, markLostEnd } from '../../../engine/store/lost-end-mark.ts'
+import { MemoryDisk } from '../../helpers/memory-disk/memory-disk.ts'
 import { SMALL_STORE } from '../../helpers/running-standalone.ts'
 import { SteppedStore } from '../../helpers/stepped-store.ts'
 

@@ -5,10 +5,10 @@
 
 import { describe, expect, it } from 'vitest'
 import type { FileSystem } from '../../../engine/file/file-system.ts'
-import { MemoryDisk } from '../../../engine/file/memory-file-system.ts'
 import { segmentName } from '../../../engine/format/segment-name.ts'
 import type { StoreOptions } from '../../../engine/store/store-options.ts'
 import { repairStore } from '../../../engine/store/store-repair.ts'
+import { MemoryDisk } from '../../helpers/memory-disk/memory-disk.ts'
 import { segmentNames } from '../../helpers/segment-names.ts'
 import { separated } from '../../helpers/separate-disks.ts'
 import { SteppedStore } from '../../helpers/stepped-store.ts'

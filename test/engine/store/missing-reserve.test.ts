@@ -2,7 +2,7 @@
 import { expect, test, vi } from 'vitest'
 import { GIB, PAGE_BYTES } from '../../../engine/base/units.ts'
 import { DiskReserve } from '../../../engine/file/disk-reserve.ts'
-import { MemoryDisk } from '../../../engine/file/memory-file-system.ts'
+import { MemoryDisk } from '../../helpers/memory-disk/memory-disk.ts'
 import { SMALL_STORE } from '../../helpers/running-standalone.ts'
 import { SteppedStore } from '../../helpers/stepped-store.ts'
 

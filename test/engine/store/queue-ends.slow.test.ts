@@ -3,8 +3,8 @@ import { expect, test, vi } from 'vitest'
 import { DiskReserve } from '../../../engine/file/disk-reserve.ts'
 import { type FileSystem, readWholeFile } from '../../../engine/file/file-system.ts'
 import { removeFolder } from '../../../engine/file/folder-entries.ts'
-import { MemoryDisk } from '../../../engine/file/memory-file-system.ts'
 import { repairStore } from '../../../engine/store/store-repair.ts'
+import { MemoryDisk } from '../../helpers/memory-disk/memory-disk.ts'
 import { SteppedStore } from '../../helpers/stepped-store.ts'
 
 const OPTIONS = {

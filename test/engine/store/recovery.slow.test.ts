@@ -1,10 +1,10 @@
 /** Opening a store after kills, power losses, lost files and torn writes. */
 import { afterEach, describe, expect, it, vi } from 'vitest'
-import { MemoryDisk } from '../../../engine/file/memory-file-system.ts'
 import { segmentPath } from '../../../engine/file/store-layout.ts'
 import { indexKeyHash } from '../../../engine/format/index-format.ts'
 import { queryIndex } from '../../../engine/queue/index-query.ts'
 import type { StoreOptions } from '../../../engine/store/store-options.ts'
+import { MemoryDisk } from '../../helpers/memory-disk/memory-disk.ts'
 import { SeededRandom } from '../../helpers/seeded-random.ts'
 import { SteppedStore } from '../../helpers/stepped-store.ts'
 

@@ -4,8 +4,8 @@
  * after some more bytes of one file, at every step of a write.
  */
 import { describe, expect, it } from 'vitest'
-import { MemoryDisk } from '../../../engine/file/memory-file-system.ts'
 import type { StoreOptions } from '../../../engine/store/store-options.ts'
+import { MemoryDisk } from '../../helpers/memory-disk/memory-disk.ts'
 import { rotating } from '../../helpers/rotation.ts'
 import { SteppedStore } from '../../helpers/stepped-store.ts'
 

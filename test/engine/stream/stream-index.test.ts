@@ -1,7 +1,6 @@
 import { describe, expect, it, vi } from 'vitest'
 import { DiskReserve } from '../../../engine/file/disk-reserve.ts'
 import { readWholeFile } from '../../../engine/file/file-system.ts'
-import { MemoryDisk } from '../../../engine/file/memory-file-system.ts'
 import { BlockFile } from '../../../engine/stream/checked-blocks.ts'
 import { ChainWalk, isMilestone, skipLinkOf } from '../../../engine/stream/stream-chain.ts'
 import { streamEndsPath } from '../../../engine/stream/stream-ends.ts'
@@ -9,6 +8,7 @@ import type { Steps } from '../../../engine/stream/stream-steps.ts'
 import { createStreamState, PAGE_ROWS, StreamTable } from '../../../engine/stream/stream-table.ts'
 import { loadTable, TableSnapshot } from '../../../engine/stream/table-file.ts'
 import { createUnit, UnitLog } from '../../../engine/stream/unit-log.ts'
+import { MemoryDisk } from '../../helpers/memory-disk/memory-disk.ts'
 import { failing, SIZES, SteppedStreams, WORK } from './stepped-streams.ts'
 
 function finish<Result>(steps: Steps<Result>): Result {

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest'
-import { MemoryDisk } from '../../../engine/file/memory-file-system.ts'
 import { hostOf } from '../../../engine/format/host.ts'
 import { LIGHT_JOURNAL_TOPIC } from '../../../engine/format/light-names.ts'
 import { BlockFile } from '../../../engine/stream/checked-blocks.ts'
 import { streamEndsPath } from '../../../engine/stream/stream-ends.ts'
 import { tablePath } from '../../../engine/stream/stream-recovery.ts'
 import { StreamTable } from '../../../engine/stream/stream-table.ts'
+import { MemoryDisk } from '../../helpers/memory-disk/memory-disk.ts'
 import { SeededRandom } from '../../helpers/seeded-random.ts'
 import { deletableEnd, SteppedStreams, WORK } from './stepped-streams.ts'
 

@@ -5,7 +5,6 @@ import { assert } from '../../../engine/base/assert.ts'
 import { StoreError } from '../../../engine/base/errors.ts'
 import { silentLogger } from '../../../engine/base/logger.ts'
 import { KIB, MIB, PAGE_BYTES } from '../../../engine/base/units.ts'
-import { MemoryDisk } from '../../../engine/file/memory-file-system.ts'
 import { createRecordView, readRecord } from '../../../engine/format/record-decoder.ts'
 import { type MessageFilter, TagsFilter } from '../../../engine/read/message-filter.ts'
 import {
@@ -17,6 +16,7 @@ import {
 import { LoadPipeline, type LoadReport } from '../../../workers/read/load-pipeline.ts'
 import type { FileRanges } from '../../../workers/read/load-plan.ts'
 import { StoreReader } from '../../../workers/read/store-reader.ts'
+import { MemoryDisk } from '../../helpers/memory-disk/memory-disk.ts'
 import { SeededRandom } from '../../helpers/seeded-random.ts'
 import { type SteppedMessage, SteppedStore } from '../../helpers/stepped-store.ts'
 

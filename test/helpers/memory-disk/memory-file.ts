@@ -11,8 +11,8 @@
  * As on Linux, a failed sync makes the dirty blocks clean without persisting them. Programs still
  * read them, and no later sync covers them unless they are written again.
  */
-import { systemClock } from '../base/real-timers.ts'
-import { DISK_BLOCK_BYTES as BLOCK_BYTES } from '../base/units.ts'
+import { systemClock } from '../../../engine/base/real-timers.ts'
+import { DISK_BLOCK_BYTES as BLOCK_BYTES } from '../../../engine/base/units.ts'
 
 /**
  * A buffer grows by this factor, so that most writes do not move it and existing mappings stay

@@ -6,14 +6,14 @@
  * the file, so they show writes at once.
  */
 import { dirname } from 'node:path'
-import { alignUp, GIB, PAGE_BYTES } from '../base/units.ts'
-import type { DiskSpace } from './disk-space.ts'
-import type { FileSystem, OpenIntent } from './file-system.ts'
-import { CountedRegion, type MappedRegion } from './mapped-region.ts'
+import { alignUp, GIB, PAGE_BYTES } from '../../../engine/base/units.ts'
+import type { DiskSpace } from '../../../engine/file/disk-space.ts'
+import type { FileSystem, OpenIntent } from '../../../engine/file/file-system.ts'
+import { CountedRegion, type MappedRegion } from '../../../engine/file/mapped-region.ts'
+import type { OwnLinks } from '../../../engine/file/real-path.ts'
 import { MemoryFile } from './memory-file.ts'
 import { MemoryJournal, type RandomSource } from './memory-journal.ts'
 import { MemoryNames } from './memory-names.ts'
-import type { OwnLinks } from './real-path.ts'
 
 /** Probabilities, in tenths, that a dirty block becomes durable. Each file gets one of them. */
 const KEPT_TENTHS = [0, 1, 5, 9, 10] as const
