@@ -12,10 +12,10 @@
 import { isIP } from 'node:net'
 import { describeError } from '../../engine/base/errors.ts'
 import { performance } from '../../engine/base/real-timers.ts'
+import { within } from '../../engine/base/within.ts'
 import { formatAddress, parseAddress } from './address.ts'
 import { fetchNameServers, isAddressServer } from './address-server.ts'
 import { addressesOfHost } from './host-lookup.ts'
-import { settledBefore } from './settled-before.ts'
 
 /** Java: fetchNamesrvAddrInterval. */
 const REFRESH_MS = 10_000
@@ -80,8 +80,7 @@ export class ServerList {
   async #after(lookups: readonly Promise<void>[]): Promise<readonly string[]> {
     if (lookups.length > 0) {
       const waitMs = this.addresses.length > 0 ? WAIT_MS : FETCH_TIMEOUT_MS + WAIT_MS
-      const all = Promise.all(lookups).then(() => undefined)
-      await settledBefore(performance.now() + waitMs, all)
+      await within(waitMs, Promise.all(lookups))
     }
     return this.addresses
   }

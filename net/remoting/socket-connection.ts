@@ -5,6 +5,7 @@ import { Lifecycle } from '../../engine/base/lifecycle.ts'
 import { performance, setImmediate } from '../../engine/base/real-timers.ts'
 import { isError } from '../../engine/base/realms.ts'
 import { KIB } from '../../engine/base/units.ts'
+import { within } from '../../engine/base/within.ts'
 import { acceptPriority, type YieldingConnection } from './accept-priority.ts'
 import { formatAddress, normaliseHost } from './address.ts'
 import {
@@ -27,7 +28,6 @@ import type { RemotingCommand } from './remoting-command.ts'
 import { markOneway } from './remoting-command.ts'
 import type { Requester } from './request-dispatcher.ts'
 import { HotOutcome } from './request-routes.ts'
-import { settledBefore } from './settled-before.ts'
 import { plainSocketOf } from './socket-handle.ts'
 import { TrafficWatch } from './traffic-watch.ts'
 
@@ -368,14 +368,14 @@ export class SocketConnection
     const deadlineMs = performance.now() + this.#host.config.closeMs
     const socketClosed = this.#socketClosed.promise
     if (this.#host.side === 'server') this.#pause(PAUSED_BY_CLOSE)
-    await settledBefore(deadlineMs, this.#whenIdle(), socketClosed)
+    await within(deadlineMs - performance.now(), Promise.race([this.#whenIdle(), socketClosed]))
     this.#discarding = true
     this.#output.flush()
     const finished = new Promise<void>((resolve) => this.#socket.end(resolve))
     // Unread bytes would reset the socket when it closes, and lose the last responses.
     this.#socket.resume()
-    await settledBefore(deadlineMs, finished, socketClosed)
-    await settledBefore(performance.now() + PEER_CLOSE_MS, socketClosed)
+    await within(deadlineMs - performance.now(), Promise.race([finished, socketClosed]))
+    await within(PEER_CLOSE_MS, socketClosed)
     this.#socket.destroy()
     await socketClosed
   }

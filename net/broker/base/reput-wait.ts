@@ -1,6 +1,5 @@
-import { performance } from '../../../engine/base/real-timers.ts'
+import { within } from '../../../engine/base/within.ts'
 import type { Store } from '../../../workers/store/store.ts'
-import { settledBefore } from '../../remoting/settled-before.ts'
 
 /**
  * Longest time that a look-up waits for the index, in milliseconds: it may stand still because the
@@ -17,5 +16,5 @@ export async function whenCaughtUp({ log, progress, reputOffset }: Store): Promi
   if (reputOffset >= writtenOffset) return
   // A store whose reput thread has failed still answers with what it has.
   const built = progress.whenBuilt(writtenOffset).catch(() => undefined)
-  await settledBefore(performance.now() + WAIT_MS_MAX, built)
+  await within(WAIT_MS_MAX, built)
 }

@@ -9,6 +9,7 @@ import { Lifecycle } from '../../../engine/base/lifecycle.ts'
 import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { clearInterval, performance, setInterval, sleep } from '../../../engine/base/real-timers.ts'
+import { within } from '../../../engine/base/within.ts'
 import { newestEpoch } from '../../controller/log-epochs.ts'
 import {
   askFailed,
@@ -27,7 +28,6 @@ import { ResponseCode } from '../../protocol/response-code.ts'
 import { formatAddress } from '../../remoting/address.ts'
 import { RemotingClient } from '../../remoting/remoting-client.ts'
 import { createResponse, type RemotingCommand } from '../../remoting/remoting-command.ts'
-import { settledBefore } from '../../remoting/settled-before.ts'
 import { loadTls } from '../../remoting/tls/load-tls.ts'
 import type { OpenTls } from '../../remoting/tls/server-tls.ts'
 import { type Periodic, startPeriodic } from '../base/periodic.ts'
@@ -259,7 +259,7 @@ export class GroupMember extends Lifecycle implements ElectedGroup {
     const set = asked.get(request)
     if (set === undefined) return
     if (set.some((id) => !this.#view.set.includes(id))) {
-      await settledBefore(performance.now() + SAVE_SET_MS_MAX, this.#lastSet.saved)
+      await within(SAVE_SET_MS_MAX, this.#lastSet.saved)
     }
     try {
       const news = await this.#controllers.alterSet({ master: this.id, epoch, setEpoch, set })

@@ -6,12 +6,12 @@
  * earlier messages may still wait there.
  */
 import { performance } from '../../../engine/base/real-timers.ts'
+import { within } from '../../../engine/base/within.ts'
 import type { BrokerQueues, SendPlacement, SendSummary } from '../../grpc/operations.ts'
 import { Code, StatusError } from '../../grpc/protocol/status.ts'
 import { homeOf, wayOut } from '../../protocol/group-homes.ts'
 import { jumpHash } from '../../protocol/jump-hash.ts'
 import type { TopicConfig } from '../../protocol/topic-config.ts'
-import { settledBefore } from '../../remoting/settled-before.ts'
 import { isWritablePermission } from '../topics/permission.ts'
 import { routesGroups } from '../topics/topic-attributes.ts'
 import type { GatewayParts } from './gateway-parts.ts'
@@ -63,7 +63,7 @@ export class Placements implements SendPlacement {
     known.renewal ??= this.#renew(topic, known, config)
     if (isUsable && ageMs < 2 * VALID_MS) return known.wait
     const { renewal } = known
-    const ready = () => (isUsable ? settledBefore(performance.now() + WAIT_MS, renewal) : renewal)
+    const ready = () => (isUsable ? within(WAIT_MS, renewal) : renewal)
     known.wait ??= ready().finally(() => {
       known.wait = undefined
       known.atMs = performance.now()

@@ -1,6 +1,7 @@
 import { describeError } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { clearTimeout, performance, setTimeout } from '../../../engine/base/real-timers.ts'
+import { within } from '../../../engine/base/within.ts'
 import { decodeHeader } from '../../protocol/header-table.ts'
 import { decodeBody } from '../../protocol/json-shape.ts'
 import {
@@ -12,7 +13,6 @@ import { KVTable } from '../../protocol/runtime-info.ts'
 import type { Connection } from '../../remoting/connection.ts'
 import type { RemotingClient } from '../../remoting/remoting-client.ts'
 import type { RemotingCommand } from '../../remoting/remoting-command.ts'
-import { settledBefore } from '../../remoting/settled-before.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 import type {
   MasterAddresses,
@@ -103,7 +103,7 @@ export class NameServerLink {
     this.abort()
     // The name server may handle requests in any order, so unregister when no other request is in
     // progress.
-    if (this.#running !== undefined) await settledBefore(deadlineMs, this.#running)
+    if (this.#running !== undefined) await within(timeoutMs, this.#running)
     const leftMs = deadlineMs - performance.now()
     if (!this.#wasSent || leftMs <= 0) return
     const { client, requests, logger } = this.#parts

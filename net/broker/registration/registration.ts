@@ -1,6 +1,7 @@
 import { Lifecycle } from '../../../engine/base/lifecycle.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
-import { nextTurn, performance } from '../../../engine/base/real-timers.ts'
+import { nextTurn } from '../../../engine/base/real-timers.ts'
+import { within } from '../../../engine/base/within.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { MASTER_ID } from '../../protocol/topic-route.ts'
@@ -8,7 +9,6 @@ import type { RemotingClient } from '../../remoting/remoting-client.ts'
 import { createResponse } from '../../remoting/remoting-command.ts'
 import type { RequestHandler } from '../../remoting/request-routes.ts'
 import type { ServerList } from '../../remoting/server-list.ts'
-import { settledBefore } from '../../remoting/settled-before.ts'
 import { type Periodic, startPeriodic } from '../base/periodic.ts'
 import { startHeartbeats } from './heartbeats.ts'
 import type { NameServerLinkParts } from './name-server-link.ts'
@@ -62,7 +62,7 @@ export class Registration extends Lifecycle {
       const isDeleted = parts.topics.find(name) === undefined
       registration.changed(isDeleted ? undefined : name)
     })
-    await settledBefore(performance.now() + START_WAIT_MS, registration.#registerAll())
+    await within(START_WAIT_MS, registration.#registerAll())
     return registration
   }
 
@@ -108,7 +108,7 @@ export class Registration extends Lifecycle {
    * that makes a topic finds its route afterwards, as with Java's broker.
    */
   settled(): Promise<void> {
-    return settledBefore(performance.now() + SETTLE_WAIT_MS, this.#told)
+    return within(SETTLE_WAIT_MS, this.#told)
   }
 
   async #tellAtTurnEnd(): Promise<void> {

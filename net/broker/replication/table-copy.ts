@@ -7,9 +7,9 @@
 import { assert } from '../../../engine/base/assert.ts'
 import { describeError } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
-import { performance, sleep } from '../../../engine/base/real-timers.ts'
+import { sleep } from '../../../engine/base/real-timers.ts'
+import { within } from '../../../engine/base/within.ts'
 import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
-import { settledBefore } from '../../remoting/settled-before.ts'
 import type { ReplicatedTable, TableRound } from '../base/table.ts'
 import { ReplicationError } from './replication-error.ts'
 import type { FetchedTables, TableSource, TableUpdate } from './table-source.ts'
@@ -90,7 +90,7 @@ export class TableCopy {
     const wanted = tables.filter(({ kind }) => kind === 'decisions' || earlier === undefined)
     const fetched = await source.fetch(wanted)
     const waiting = earlier ?? { fetched, written: this.#whenWritten(fetched.logOffset) }
-    await settledBefore(performance.now() + LOG_WAIT_MS, waiting.written)
+    await within(LOG_WAIT_MS, waiting.written)
     if (signal.aborted || isPaused()) return undefined
     const isReached = store.log.writtenOffset >= waiting.fetched.logOffset
     const decisions = fetched.updates.filter(({ table }) => table.kind === 'decisions')

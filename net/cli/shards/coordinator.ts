@@ -2,8 +2,9 @@
 import { type Deferred, deferred } from '../../../engine/base/deferred.ts'
 import { describeError } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
-import { clearTimeout, performance, setTimeout } from '../../../engine/base/real-timers.ts'
+import { clearTimeout, setTimeout } from '../../../engine/base/real-timers.ts'
 import { SerialTasks } from '../../../engine/base/serial-tasks.ts'
+import { within } from '../../../engine/base/within.ts'
 import type { BrokerOptions } from '../../broker/options/broker-options.ts'
 import type {
   Coordination,
@@ -12,7 +13,6 @@ import type {
   Proposal,
   Update,
 } from '../../broker/sharing/shard-link.ts'
-import { settledBefore } from '../../remoting/settled-before.ts'
 import { ChangeLock } from './change-lock.ts'
 import type { CommonSettings } from './common-settings.ts'
 import { ShardError } from './errors.ts'
@@ -213,8 +213,7 @@ export class Coordinator {
       failures.set(member, `${member.title} has not confirmed it within ${CONFIRM_MS_MAX} ms`)
       failures.set(member, await outcome)
     })
-    const all = Promise.all(waits).then(() => undefined)
-    await settledBefore(performance.now() + CONFIRM_MS_MAX, all)
+    await within(CONFIRM_MS_MAX, Promise.all(waits))
     return [...failures].find(([member, failure]) => failure && this.#members.has(member))?.[1]
   }
 }

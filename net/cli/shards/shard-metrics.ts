@@ -1,12 +1,11 @@
 import { describeError } from '../../../engine/base/errors.ts'
 import type { Closable } from '../../../engine/base/lifecycle.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
-import { performance } from '../../../engine/base/real-timers.ts'
+import { within } from '../../../engine/base/within.ts'
 import { BrokerWeb } from '../../broker/metrics/broker-web.ts'
 import { labelsOf } from '../../broker/metrics/metrics.ts'
 import type { BrokerConfig } from '../../broker/options/broker-options.ts'
 import type { ShardRoutesOptions } from '../../metrics/shard-routes.ts'
-import { settledBefore } from '../../remoting/settled-before.ts'
 import type { ThreadServerOptions } from '../../web/thread-messages.ts'
 import type { ShardProcess } from './shard-process.ts'
 
@@ -44,7 +43,7 @@ export class ShardMetrics implements Closable {
     this.#opened ??= Promise.all(
       this.#processes.map((forked, index) => this.#open(forked, index)),
     ).then(() => undefined)
-    await settledBefore(performance.now() + OPEN_MS_MAX, this.#opened)
+    await within(OPEN_MS_MAX, this.#opened)
     const module = new URL('../../metrics/shard-routes.js', import.meta.url).href
     return this.#web.serve(options, { module, options: this.#options })
   }

@@ -1,8 +1,8 @@
 import { assert } from '../../../engine/base/assert.ts'
+import { within } from '../../../engine/base/within.ts'
 import type { SubscriptionData } from '../../protocol/heartbeat.ts'
 import { EMPTY_BODY } from '../../remoting/remoting-command.ts'
 import type { ClientLog } from '../instance/client-log.ts'
-import { settledWithin } from '../instance/settled-within.ts'
 import type { ReceivedMessage } from '../message/message.ts'
 import { type MessageQueue, queueKey } from '../message/message-queue.ts'
 import { decodePulled } from '../message/pulled-messages.ts'
@@ -166,7 +166,7 @@ export class AssignedQueues {
   /** Resolves when all revoked queues are free, or after `timeoutMs`. */
   async settled(timeoutMs: number): Promise<void> {
     const ends = [...this.#transitions.values()].map(({ ended }) => ended)
-    await settledWithin(ends, timeoutMs)
+    await within(timeoutMs, Promise.allSettled(ends))
   }
 
   /** Stops, and drops the messages that were pulled. */

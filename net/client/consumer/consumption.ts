@@ -6,9 +6,9 @@ import {
   setInterval,
   setTimeout,
 } from '../../../engine/base/real-timers.ts'
+import { within } from '../../../engine/base/within.ts'
 import { ClientCounters } from '../instance/client-stats.ts'
 import { Fifo } from '../instance/fifo.ts'
-import { settledWithin } from '../instance/settled-within.ts'
 import { WorkInProgress } from '../instance/work-in-progress.ts'
 import { ClientError } from '../message/client-error.ts'
 import { type MessageQueue, queueKey } from '../message/message-queue.ts'
@@ -136,7 +136,8 @@ export class Consumption implements MessageTarget {
     this.#isEnding = true
     const reason = new ClientError('CLIENT_CLOSED', 'the consumer is closing')
     for (const { context } of this.#calls) context.abort(reason)
-    await settledWithin([this.#slots.ended().then(() => this.#returning.ended())], timeoutMs)
+    const ended = this.#slots.ended().then(() => this.#returning.ended())
+    await within(timeoutMs, Promise.allSettled([ended]))
     for (const { waiting } of this.#returns.values()) while (waiting.size > 0) waiting.shift()
     clearInterval(this.#lateTimer)
   }

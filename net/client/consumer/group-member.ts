@@ -1,6 +1,7 @@
 import { AssertionFailure } from '../../../engine/base/assert.ts'
 import { Lifecycle } from '../../../engine/base/lifecycle.ts'
 import { performance, systemClock } from '../../../engine/base/real-timers.ts'
+import { within } from '../../../engine/base/within.ts'
 import {
   CheckClientRequestBody,
   type ConsumerData,
@@ -17,7 +18,6 @@ import { FilterHooks } from '../instance/hook-calls.ts'
 import { PeriodicTask } from '../instance/periodic-task.ts'
 import { QueueOffsets } from '../instance/queue-offsets.ts'
 import { retryWhileAway } from '../instance/retry-while-away.ts'
-import { settledWithin } from '../instance/settled-within.ts'
 import { ClientError } from '../message/client-error.ts'
 import type { MessageQueue } from '../message/message-queue.ts'
 import { unwrapMessage, unwrapQueue, wrapNamespace } from '../message/namespace.ts'
@@ -128,7 +128,9 @@ export class GroupMember extends Lifecycle implements RequestedConsumer {
         onRouteChange: (topic) => this.#routeChanged(topic),
         onMasterLost: (brokerName) => this.#doubt(brokerName),
         onNewMaster: (brokerName) => this.#continueAt(brokerName),
-        onLeft: () => settledWithin(options.pop ? [options.pop.ended()] : [], LAST_POPS_MS),
+        onLeft: async () => {
+          await within(LAST_POPS_MS, Promise.allSettled(options.pop ? [options.pop.ended()] : []))
+        },
         handlerOf: (code) => requests.handlerOf(code),
       }),
     )

@@ -1,8 +1,8 @@
 import { performance } from '../../../engine/base/real-timers.ts'
+import { within } from '../../../engine/base/within.ts'
 import { POP_MESSAGE_COUNT_MAX } from '../../protocol/pop/pop-headers.ts'
 import { invalidOption } from '../instance/option-merge.ts'
 import { PeriodicTask } from '../instance/periodic-task.ts'
-import { settledWithin } from '../instance/settled-within.ts'
 import { WorkInProgress } from '../instance/work-in-progress.ts'
 import { type MessageQueue, queueKey } from '../message/message-queue.ts'
 import type { PulledMessage } from '../message/pulled-messages.ts'
@@ -146,7 +146,7 @@ export class PushPopping {
     this.stop()
     await Promise.all(this.#tasks.map((task) => task.stop()))
     for (const batch of this.#batches) this.#drop(batch)
-    await settledWithin([this.#requests.ended()], timeoutMs)
+    await within(timeoutMs, Promise.allSettled([this.#requests.ended()]))
   }
 
   /** Resolves when the pops of all stopped feeds have ended. */

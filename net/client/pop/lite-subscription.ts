@@ -5,6 +5,7 @@
  */
 import { types } from 'node:util'
 import { SerialTasks } from '../../../engine/base/serial-tasks.ts'
+import { within } from '../../../engine/base/within.ts'
 import { flawOfLiteTopic, lightNameOf } from '../../../engine/format/light-names.ts'
 import { encodeBody } from '../../protocol/json-shape.ts'
 import {
@@ -21,7 +22,6 @@ import { invalidOption } from '../instance/option-merge.ts'
 import { PeriodicTask } from '../instance/periodic-task.ts'
 import { QueueOffsets } from '../instance/queue-offsets.ts'
 import { isServerAway } from '../instance/remote-failure.ts'
-import { settledWithin } from '../instance/settled-within.ts'
 import { ClientError } from '../message/client-error.ts'
 import { askMaster } from './master-calls.ts'
 import { type Change, isSilence, SubscribedBroker } from './subscribed-broker.ts'
@@ -165,7 +165,7 @@ export class LiteSubscription {
     if (this.#isClosed) return
     this.stop()
     const leave = () => this.#withdraw({ action: 'COMPLETE_REMOVE', names: [] })
-    await settledWithin([this.#changes.run(leave)], LEAVE_MS)
+    await within(LEAVE_MS, Promise.allSettled([this.#changes.run(leave)]))
   }
 
   /** Makes no further request. */
@@ -235,10 +235,7 @@ export class LiteSubscription {
     })
     const ends = calls.map((call) => call.catch((error: Error) => errors.push(error)))
     await Promise.allSettled([Promise.any(calls)])
-    await settledWithin(
-      ends.filter((_, at) => !brokers[at]!.isSlow),
-      PATIENCE_MS,
-    )
+    await within(PATIENCE_MS, Promise.allSettled(ends.filter((_, at) => !brokers[at]!.isSlow)))
     for (const broker of pending) broker.isSlow = true
     const lacksAny = accepted.length < brokers.length
     const needsAll =

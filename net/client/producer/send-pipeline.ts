@@ -18,6 +18,7 @@ import {
   queueMicrotask,
   setTimeout,
 } from '../../../engine/base/real-timers.ts'
+import { within } from '../../../engine/base/within.ts'
 import { wayOut } from '../../protocol/group-homes.ts'
 import { RemotingError } from '../../remoting/errors.ts'
 import { masterAddressOf } from '../instance/broker-choice.ts'
@@ -27,7 +28,6 @@ import { Fifo } from '../instance/fifo.ts'
 import { isServerAway, toClientError } from '../instance/remote-failure.ts'
 import { retryPauseMs } from '../instance/retry-while-away.ts'
 import { findQueues } from '../instance/route-lookup.ts'
-import { settledWithin } from '../instance/settled-within.ts'
 import { ClientError } from '../message/client-error.ts'
 import { compressBody, needsCompression } from '../message/compress.ts'
 import type { SendResult } from '../message/message.ts'
@@ -321,10 +321,8 @@ export class SendPipeline implements SendOwner {
       // A name server may hear of the change after the broker's first rejection.
       if (count > 1) await new Promise((end) => this.attempts.pause(retryPauseMs(count - 1), end))
       const homes = isForHome(first) ? [this.#homes.renew(topic)] : []
-      await settledWithin(
-        [this.#instance.routes.refresh(topic), ...homes],
-        untilMs - performance.now(),
-      )
+      const renewed = Promise.allSettled([this.#instance.routes.refresh(topic), ...homes])
+      await within(untilMs - performance.now(), renewed)
     }
     if (this.#knownQueues(first) === first.queues) this.#lasting.add(first.queues)
     // Rejected sends were called before all others, but may have come back after some.

@@ -4,6 +4,7 @@
  */
 import { describeError } from '../../../engine/base/errors.ts'
 import { performance } from '../../../engine/base/real-timers.ts'
+import { within } from '../../../engine/base/within.ts'
 import { encodeHeaderFields } from '../../protocol/header-table.ts'
 import { decodeBody } from '../../protocol/json-shape.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
@@ -12,7 +13,6 @@ import { GetGroupHomesRequestHeader, GroupHomes } from '../../protocol/topic-lay
 import { MASTER_ID } from '../../protocol/topic-route.ts'
 import { createRequest } from '../../remoting/remoting-command.ts'
 import type { ClientInstance } from '../instance/client-instance.ts'
-import { settledWithin } from '../instance/settled-within.ts'
 import { queuesOf } from '../instance/topic-queues.ts'
 import { ClientError } from '../message/client-error.ts'
 import type { MessageQueue } from '../message/message-queue.ts'
@@ -64,7 +64,7 @@ export class TopicHomes {
     const renewal = this.renew(topic)
     const known = this.#known.get(topic)!
     const waitMs = known.isSlow === true ? BRIEF_WAIT_MS : WAIT_MS
-    await (known.validUntilMs > 0 ? settledWithin([renewal], waitMs) : renewal)
+    await (known.validUntilMs > 0 ? within(waitMs, Promise.allSettled([renewal])) : renewal)
     known.validUntilMs = Math.max(known.validUntilMs, performance.now())
     return known.queues ?? routed
   }

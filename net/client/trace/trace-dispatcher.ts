@@ -3,9 +3,9 @@ import { Lifecycle } from '../../../engine/base/lifecycle.ts'
 import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { clearTimeout, performance, setTimeout } from '../../../engine/base/real-timers.ts'
+import { within } from '../../../engine/base/within.ts'
 import type { ClientInstance } from '../instance/client-instance.ts'
 import { isServerAway } from '../instance/remote-failure.ts'
-import { settledWithin } from '../instance/settled-within.ts'
 import { ClientError } from '../message/client-error.ts'
 import { packTraces, type TraceMessage } from './trace-packing.ts'
 import type { TraceEvent } from './trace-record.ts'
@@ -76,7 +76,7 @@ export class TraceDispatcher extends Lifecycle {
 
   protected override async drain(): Promise<void> {
     clearTimeout(this.#timer)
-    await settledWithin([this.#sendAll()], CLOSE_TIMEOUT_MS)
+    await within(CLOSE_TIMEOUT_MS, Promise.allSettled([this.#sendAll()]))
     const lostCount = this.#lostCount + this.#waiting.length + this.#sendingCount
     this.#waiting = []
     if (lostCount === 0) return

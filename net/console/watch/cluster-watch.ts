@@ -12,8 +12,8 @@ import {
   setTimeout,
   systemClock,
 } from '../../../engine/base/real-timers.ts'
+import { within } from '../../../engine/base/within.ts'
 import { type AdminClient, ClientError, type ClusterBroker } from '../../client/admin/index.ts'
-import { settledWithin } from '../../client/instance/settled-within.ts'
 import type { GroupConflict } from '../../protocol/group-conflicts.ts'
 import { MASTER_ID } from '../../protocol/topic-route.ts'
 import type { Finding, GroupRow, Now, NowWithHistory, Rates } from '../answers.ts'
@@ -232,7 +232,7 @@ export class ClusterWatch implements Closable {
   async #lookAtBrokers(): Promise<void> {
     if (this.#listing === undefined) {
       this.#listing = this.#listBrokers()
-      await settledWithin([this.#listing], ANSWER_MS_MAX)
+      await within(ANSWER_MS_MAX, Promise.allSettled([this.#listing]))
     }
     await this.#askEach(this.known.registered, async (watch) => {
       const runtime = await this.admin.brokers.runtime(watch.broker)
@@ -288,7 +288,7 @@ export class ClusterWatch implements Closable {
     this.#inspecting = looks.finally(() => {
       this.#inspecting = undefined
     })
-    await settledWithin([this.#inspecting], ANSWER_MS_MAX)
+    await within(ANSWER_MS_MAX, Promise.allSettled([this.#inspecting]))
   }
 
   /** Polls brokers concurrently, except those with an outstanding request. */
@@ -310,7 +310,7 @@ export class ClusterWatch implements Closable {
         this.#busy.delete(watch)
       }
     })
-    await settledWithin(answers, ANSWER_MS_MAX)
+    await within(ANSWER_MS_MAX, Promise.allSettled(answers))
   }
 
   #publish(atMs: number): void {

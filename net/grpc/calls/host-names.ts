@@ -5,8 +5,8 @@
 import { isIP } from 'node:net'
 import { performance } from '../../../engine/base/real-timers.ts'
 import { SerialTasks } from '../../../engine/base/serial-tasks.ts'
+import { within } from '../../../engine/base/within.ts'
 import { addressesOfHost } from '../../remoting/host-lookup.ts'
-import { settledBefore } from '../../remoting/settled-before.ts'
 
 /** For the first lookup of a name, from its request on. Clients wait 3 s for their route. */
 const WAIT_MS = 300
@@ -44,7 +44,7 @@ export class HostNames {
       name.lookup ??= this.#lookUp(host, name)
     }
     if (name.lookup !== undefined && nowMs < name.waitUntilMs) {
-      await settledBefore(name.waitUntilMs, name.lookup)
+      await within(name.waitUntilMs - nowMs, name.lookup)
     }
     return name.addresses
   }

@@ -13,8 +13,7 @@
  */
 
 import { isDeepStrictEqual } from 'node:util'
-import { performance } from '../../../engine/base/real-timers.ts'
-import { settledBefore } from '../../remoting/settled-before.ts'
+import { within } from '../../../engine/base/within.ts'
 import type { ClientParts } from '../clients/client.ts'
 import type { Clients, Origin } from '../clients/clients.ts'
 import type { TelemetryStream } from '../clients/telemetry-stream.ts'
@@ -128,8 +127,7 @@ export class SpreadClients {
   async notifyAll(context: CallContext, member: OfMember, request: object): Promise<void> {
     const names = await this.#otherMasters(context, member)
     const notices = names.map((name) => this.#parts.links.notify(name, context.call, request))
-    const deadlineMs = performance.now() + TIMEOUT_MS
-    await Promise.all(notices.map((notice) => settledBefore(deadlineMs, notice)))
+    await within(TIMEOUT_MS, Promise.all(notices))
   }
 
   /** Repeats a call that names no broker at all other masters. */

@@ -1,12 +1,11 @@
 /** The connections of a gRPC port, on the sockets that the broker hands over. */
 import type { Socket } from 'node:net'
 import type { LimitedLogger } from '../../../engine/base/limited-logger.ts'
-import { performance } from '../../../engine/base/real-timers.ts'
 import { MIB, SECOND_MS } from '../../../engine/base/units.ts'
+import { within } from '../../../engine/base/within.ts'
 import { normaliseHost } from '../../remoting/address.ts'
 import type { ClientSocket } from '../../remoting/client-socket.ts'
 import { LoneClient } from '../../remoting/lone-client.ts'
-import { settledBefore } from '../../remoting/settled-before.ts'
 import { SharedOutput } from '../../remoting/shared-output.ts'
 import { Admission } from '../admission.ts'
 import { HeaderSchema } from '../http2/header-decoder.ts'
@@ -86,7 +85,7 @@ export class GrpcServer implements ConnectionHost {
     const connections = [...this.#connections]
     const closed = Promise.all(connections.map((one) => one.closed)).then(() => undefined)
     for (const connection of connections) connection.drain()
-    await settledBefore(performance.now() + CLOSE_MS, closed)
+    await within(CLOSE_MS, closed)
     this.#entrance.close()
     await closed
   }
