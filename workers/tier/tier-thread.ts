@@ -1,7 +1,7 @@
 /** Calls the methods of an object in `tier-worker.ts`. A call starts the thread if need be. */
 import type { Worker } from 'node:worker_threads'
-import { type Deferred, deferred } from '../../engine/base/deferred.ts'
-import { StoreError, type StoreErrorCode } from '../../engine/base/errors.ts'
+import { StoreError } from '../../engine/base/errors.ts'
+import { type CallMessage, RemoteCalls } from '../../engine/base/remote-calls.ts'
 import { startThread } from '../../engine/base/supervised-thread.ts'
 import { within } from '../../engine/base/within.ts'
 import type { StoreConfig } from '../../engine/store/store-options.ts'
@@ -18,20 +18,19 @@ export type TierJob =
   | { readonly kind: 'read'; readonly config: StoreConfig; readonly history: History }
 
 export interface TierCall {
-  readonly id: number
   /** For the thread to begin with, unless it has one. */
   readonly job?: TierJob | undefined
   /** The store's settings, if they have changed since the last call. */
   readonly config?: StoreConfig | undefined
-  /** A method of the service, or `close`. */
+  /** A method of the service. */
   readonly name: string
   readonly values: readonly unknown[]
 }
 
-export interface TierResponse {
-  readonly id: number
-  readonly result?: unknown
-  readonly failure?: { readonly code: StoreErrorCode; readonly message: string }
+/** What `tier-worker.ts` offers. */
+export interface TierCalls {
+  invoke(call: TierCall): Promise<unknown>
+  close(): Promise<void>
 }
 
 export type ValuesOf<Method> = Method extends (...values: infer Values) => unknown ? Values : never
@@ -40,6 +39,7 @@ export type ResultOf<Method> = Method extends (...values: never) => infer One ? 
 interface Running {
   readonly worker: Worker
   readonly name: string
+  readonly calls: RemoteCalls<TierCalls>
   /** Ends this store's use of the thread. */
   readonly detach: () => void
   /** Whether the service is known to exist there. */
@@ -49,8 +49,6 @@ interface Running {
 
 export class TierThread<Service> {
   readonly #job: () => TierJob
-  readonly #calls = new Map<number, Deferred<unknown>>()
-  #lastId = 0
   #running: Running | undefined
   #closing: Promise<void> | undefined
 
@@ -71,7 +69,11 @@ export class TierThread<Service> {
     const isChanged = running.config !== config
     running.config = config
     const call = { job, config: isChanged ? config : undefined, name, values }
-    return this.#post(running, call) as Promise<ResultOf<Service[Name]>>
+    try {
+      return (await running.calls.remote.invoke(call)) as ResultOf<Service[Name]>
+    } catch (error) {
+      throw this.#closing === undefined ? error : closed()
+    }
   }
 
   /** Rejects the calls in progress. */
@@ -83,9 +85,8 @@ export class TierThread<Service> {
   async #close(): Promise<void> {
     const running = this.#running
     if (running === undefined) return
-    await Promise.allSettled([this.#post(running, { name: 'close', values: [] })])
-    const calls = [...this.#calls.values()].map(({ promise }) => promise)
-    if ((await within(SETTLE_MS, Promise.allSettled(calls))) === undefined) {
+    await Promise.allSettled([running.calls.remote.close()])
+    if ((await within(SETTLE_MS, running.calls.settled())) === undefined) {
       await running.worker.terminate()
     } else {
       running.detach()
@@ -93,42 +94,37 @@ export class TierThread<Service> {
     }
   }
 
-  #post({ worker }: Running, call: Omit<TierCall, 'id'>): Promise<unknown> {
-    const result = deferred<unknown>()
-    this.#lastId += 1
-    worker.postMessage({ ...call, id: this.#lastId } satisfies TierCall)
-    worker.ref()
-    this.#calls.set(this.#lastId, result)
-    return result.promise
-  }
-
   #start(): Running {
     const { kind, config } = this.#job()
     const name = `tier-${kind}`
     const worker = takeThread(name, startTierThread)
+    const send = (message: CallMessage): void => {
+      worker.postMessage(message)
+      worker.ref()
+    }
+    const calls = new RemoteCalls<TierCalls>({
+      send,
+      errorClass: StoreError,
+      otherCode: 'STORE_IO_FAILED',
+    })
     let cause: unknown
     const onError = (error: Error): void => {
       cause = error
     }
-    const onMessage = ({ id, result, failure }: TierResponse): void => {
-      const call = this.#calls.get(id)!
-      this.#calls.delete(id)
-      if (this.#calls.size === 0) worker.unref()
-      running.isOpen ||= failure === undefined
-      if (failure === undefined) call.resolve(result)
-      else call.reject(this.#closing ? closed() : new StoreError(failure.code, failure.message))
+    const onMessage = (message: CallMessage): void => {
+      calls.receive(message)
+      if (calls.isIdle) worker.unref()
+      running.isOpen ||= message.kind === 'result'
     }
     const onExit = (): void => {
-      const died = new StoreError('STORE_IO_FAILED', 'a thread of the tier has ended', { cause })
       running.detach()
-      for (const call of this.#calls.values()) call.reject(this.#closing ? closed() : died)
-      this.#calls.clear()
+      calls.end(new StoreError('STORE_IO_FAILED', 'a thread of the tier has ended', { cause }))
     }
     const detach = (): void => {
       worker.off('message', onMessage).off('error', onError).off('exit', onExit)
       this.#running = undefined
     }
-    const running: Running = { worker, name, detach, isOpen: false, config }
+    const running: Running = { worker, name, calls, detach, isOpen: false, config }
     worker.on('message', onMessage).on('error', onError).on('exit', onExit)
     this.#running = running
     return running

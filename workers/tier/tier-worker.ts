@@ -1,11 +1,12 @@
 /** Entry of the two threads of a tier: one uploads, and one reads history. */
 import { parentPort } from 'node:worker_threads'
-import { describeError, StoreError } from '../../engine/base/errors.ts'
+import { StoreError } from '../../engine/base/errors.ts'
+import { type CallMessage, RemoteCalls } from '../../engine/base/remote-calls.ts'
 import { nodeFileSystem } from '../../engine/file/node-file-system.ts'
 import { HistoryIndex } from './history-index.ts'
 import type { ObjectStore } from './object-store.ts'
 import { openObjects } from './objects/open-objects.ts'
-import type { TierCall, TierJob, TierResponse } from './tier-thread.ts'
+import type { TierCall, TierCalls, TierJob } from './tier-thread.ts'
 import { Uploader } from './uploader.ts'
 
 /** After this time, the round fails and says so. The next one goes on where it has failed. */
@@ -19,28 +20,26 @@ function openService(job: TierJob): NonNullable<typeof open> {
   return { objects, service: new Uploader(objects, nodeFileSystem(), job) }
 }
 
-function close(): void {
+async function close(): Promise<void> {
   open?.objects.close()
   if (open?.service instanceof Uploader) open.service.stop()
   open = undefined
 }
 
-async function respond({ id, job, config, name, values }: TierCall): Promise<TierResponse> {
-  try {
-    if (name === 'close') return { id, result: close() }
-    open ??= openService(job!)
-    const { objects, service } = open
-    if (config !== undefined) {
-      if (service instanceof Uploader) service.configure(config)
-      objects.renew(config)
-    }
-    return { id, result: await Reflect.apply(Reflect.get(service, name), service, values) }
-  } catch (error) {
-    const code = error instanceof StoreError ? error.code : 'STORE_IO_FAILED'
-    return { id, failure: { code, message: describeError(error) } }
+function invoke({ job, config, name, values }: TierCall): Promise<unknown> {
+  open ??= openService(job!)
+  const { objects, service } = open
+  if (config !== undefined) {
+    if (service instanceof Uploader) service.configure(config)
+    objects.renew(config)
   }
+  return Reflect.apply(Reflect.get(service, name), service, values)
 }
 
-parentPort?.on('message', (call: TierCall) => {
-  void respond(call).then((response) => parentPort?.postMessage(response))
+const calls = new RemoteCalls({
+  send: (message) => parentPort?.postMessage(message),
+  errorClass: StoreError,
+  otherCode: 'STORE_IO_FAILED',
 })
+calls.offer({ invoke, close } satisfies TierCalls)
+parentPort?.on('message', (message: CallMessage) => calls.receive(message))

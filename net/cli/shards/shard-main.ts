@@ -2,23 +2,28 @@
  * The process of one shard, forked by the command. It stops at a signal, when the command tells it
  * to, or when the command is gone.
  */
+
 import process from 'node:process'
 import { deferred } from '../../../engine/base/deferred.ts'
 import { AgenaError, describeError } from '../../../engine/base/errors.ts'
 import { namedStderrLogger } from '../../../engine/base/logger.ts'
 import { setInterval } from '../../../engine/base/real-timers.ts'
+import { RemoteCalls } from '../../../engine/base/remote-calls.ts'
 import type { Broker } from '../../broker/broker.ts'
 import type { Coordination, Follower, ShardLink } from '../../broker/sharing/shard-link.ts'
 import { EXIT_FAILURE } from '../exit-codes.ts'
 import { REPORT_MS } from '../health/reported-health.ts'
 import { ignoreOutputErrors, STOP_SIGNALS } from '../stop-signals.ts'
-import { RemoteCalls } from './remote-calls.ts'
+import { ShardError } from './errors.ts'
 import type { BrokerCalls, FromShard, ShardSettings, ToShard } from './shard-messages.ts'
 
 const settings = deferred<ShardSettings>()
 const stopped = deferred<void>()
 const started = deferred<Broker>()
-const calls = new RemoteCalls<Coordination>((message) => void tell(message))
+const calls = new RemoteCalls<Coordination>({
+  send: (message) => void tell(message),
+  otherCode: 'SHARD_FAILED',
+})
 
 listenToCommand()
 await run(await Promise.race([settings.promise, stopped.promise.then(() => undefined)]))
@@ -40,7 +45,7 @@ function listenToCommand(): void {
 }
 
 function onCommandGone(): void {
-  calls.end('the command of the shards has ended')
+  calls.end(new ShardError('SHARD_FAILED', 'the command of the shards has ended'))
   stopped.resolve()
 }
 

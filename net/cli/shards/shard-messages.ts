@@ -1,8 +1,9 @@
 /** Messages between the command and the processes of its shards. */
+
+import type { CallMessage } from '../../../engine/base/remote-calls.ts'
 import type { ShardPlace } from '../../broker/admin/broker-health.ts'
 import type { BrokerConfig, BrokerOptions } from '../../broker/options/broker-options.ts'
 import type { HealthCheck } from '../../protocol/health.ts'
-import type { CallMessage } from './remote-calls.ts'
 
 export interface ShardSettings {
   readonly config: BrokerConfig

@@ -4,12 +4,12 @@ import { fileURLToPath } from 'node:url'
 import { deferred } from '../../../engine/base/deferred.ts'
 import { AgenaError } from '../../../engine/base/errors.ts'
 import { performance } from '../../../engine/base/real-timers.ts'
+import { RemoteCalls } from '../../../engine/base/remote-calls.ts'
 import type { Follower } from '../../broker/sharing/shard-link.ts'
 import { SHARD_KEY_VARIABLE } from '../../protocol/grpc-port.ts'
 import { failing, type HealthCheck } from '../../protocol/health.ts'
 import { ReportedHealth } from '../health/reported-health.ts'
 import { ShardError } from './errors.ts'
-import { RemoteCalls } from './remote-calls.ts'
 import type {
   BrokerCalls,
   FromShard,
@@ -35,7 +35,11 @@ export class ShardProcess {
   readonly ready: Promise<ShardAddress>
   /** Resolves with the reason when the process has ended. Never rejects. */
   readonly ended: Promise<string>
-  readonly calls = new RemoteCalls<BrokerCalls & Follower>((message) => this.#tell(message))
+  /** Its calls reject with `SHARD_FAILED` once the process is gone. */
+  readonly calls = new RemoteCalls<BrokerCalls & Follower>({
+    send: (message) => this.#tell(message),
+    otherCode: 'SHARD_FAILED',
+  })
   readonly #child: ChildProcess
   readonly #ready = deferred<ShardAddress>()
   readonly #ended = deferred<string>()
@@ -127,7 +131,7 @@ export class ShardProcess {
 
   #onEnd(how: string): void {
     this.#ended.resolve(this.#failure ?? `ended: ${how}`)
-    this.calls.end(`${this.title} has ended: ${how}`)
+    this.calls.end(new ShardError('SHARD_FAILED', `${this.title} has ended: ${how}`))
     const message = `${this.title} ended before it was ready: ${how}`
     this.#ready.reject(new ShardError('SHARD_FAILED', message))
   }

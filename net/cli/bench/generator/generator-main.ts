@@ -1,19 +1,17 @@
 /** A load generator process: executes the calls of `agena bench run`, and ends with it. */
 import process from 'node:process'
-import { AgenaError, describeError } from '../../../../engine/base/errors.ts'
+import { type CallMessage, RemoteCalls } from '../../../../engine/base/remote-calls.ts'
 import { Generator } from './generator.ts'
-import type { Call, Reply } from './generator-process.ts'
+import type { GeneratorCalls } from './generator-process.ts'
 
 const generator = new Generator()
+const calls = new RemoteCalls({
+  send: (message) => process.send?.(message),
+  otherCode: 'LOAD_PROCESS_ENDED',
+})
 
-process.on('message', (call: Call) => void execute(call).then((reply) => process.send?.(reply)))
+calls.offer({
+  invoke: (name, parameters) => Reflect.apply(generator[name], generator, parameters),
+} satisfies GeneratorCalls)
+process.on('message', (message: CallMessage) => calls.receive(message))
 process.on('disconnect', () => process.exit())
-
-async function execute({ id, name, parameters }: Call): Promise<Reply> {
-  try {
-    return { id, result: await Reflect.apply(generator[name], generator, parameters) }
-  } catch (error) {
-    const code = error instanceof AgenaError ? error.code : 'LOAD_PROCESS_ENDED'
-    return { id, failure: { code, message: describeError(error) } }
-  }
-}

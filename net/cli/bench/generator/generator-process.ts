@@ -1,37 +1,28 @@
-import { type Deferred, deferred } from '../../../../engine/base/deferred.ts'
-import { AgenaError } from '../../../../engine/base/errors.ts'
+import { type CallMessage, RemoteCalls } from '../../../../engine/base/remote-calls.ts'
 import { type Child, startChild } from '../child-process.ts'
 import type { Cleanup } from '../cleanup.ts'
 import type { Generator } from './generator.ts'
 
-export interface Call {
-  readonly id: number
-  readonly name: keyof Generator
-  readonly parameters: readonly unknown[]
-}
-
-export interface Reply {
-  readonly id: number
-  readonly result?: unknown
-  readonly failure?: { readonly code: string; readonly message: string }
+/** What `generator-main.ts` offers. */
+export interface GeneratorCalls {
+  invoke(name: keyof Generator, parameters: readonly unknown[]): Promise<unknown>
 }
 
 /** A {@link Generator} in a process of its own. */
 export class GeneratorProcess implements AsyncDisposable {
   readonly #child: Child
-  readonly #pending = new Map<number, Deferred<unknown>>()
-  #nextId = 0
-  #failure: Error | undefined
+  readonly #calls = new RemoteCalls<GeneratorCalls>({
+    // A send fails only when the process has ended, which rejects the call with a better error.
+    send: (message) => this.#child.process.send(message, () => undefined),
+    otherCode: 'LOAD_PROCESS_ENDED',
+  })
 
   constructor(cleanup: Cleanup) {
     const module = new URL('./generator-main.js', import.meta.url)
     this.#child = startChild('a load generator', module, [], cleanup)
     this.#child.process.stdout?.resume()
-    this.#child.process.on('message', (reply: Reply) => this.#onReply(reply))
-    void this.#child.ended.then((error) => {
-      this.#failure = error
-      for (const { reject } of this.#pending.values()) reject(error)
-    })
+    this.#child.process.on('message', (message: CallMessage) => this.#calls.receive(message))
+    void this.#child.ended.then((error) => this.#calls.end(error))
   }
 
   get pid(): number {
@@ -43,23 +34,11 @@ export class GeneratorProcess implements AsyncDisposable {
     name: Name,
     ...parameters: Parameters<Generator[Name]>
   ): Promise<Awaited<ReturnType<Generator[Name]>>> {
-    if (this.#failure !== undefined) return Promise.reject(this.#failure)
-    const call: Call = { id: this.#nextId++, name, parameters }
-    const reply = deferred<unknown>()
-    this.#pending.set(call.id, reply)
-    // A send fails only when the process has ended, which rejects the call with a better error.
-    this.#child.process.send(call, () => undefined)
-    return reply.promise as Promise<Awaited<ReturnType<Generator[Name]>>>
+    const result = this.#calls.remote.invoke(name, parameters)
+    return result as Promise<Awaited<ReturnType<Generator[Name]>>>
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#child[Symbol.asyncDispose]()
-  }
-
-  #onReply({ id, result, failure }: Reply): void {
-    const reply = this.#pending.get(id)
-    this.#pending.delete(id)
-    if (failure === undefined) reply?.resolve(result)
-    else reply?.reject(new AgenaError(failure.code, failure.message))
   }
 }
