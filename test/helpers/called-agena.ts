@@ -3,7 +3,8 @@ import { Readable, Writable } from 'node:stream'
 import { vi } from 'vitest'
 import { runCommandLine } from '../../net/cli/command-line.ts'
 import { STOP_SIGNALS } from '../../net/cli/stop-signals.ts'
-import type { AgenaEnd, AgenaSpawnOptions } from './agena-process.ts'
+import type { AgenaSpawnOptions } from './agena-process.ts'
+import type { ProgramEnd } from './running-program.ts'
 
 let isCalling = false
 
@@ -14,7 +15,7 @@ let isCalling = false
 export async function callAgena(
   words: readonly string[],
   { input = '', env = {} }: Pick<AgenaSpawnOptions, 'input' | 'env'> = {},
-): Promise<AgenaEnd> {
+): Promise<ProgramEnd> {
   if (isCalling) throw new Error('another command has the standard streams')
   isCalling = true
   const [stdout, stderr] = [new Output(), new Output()]

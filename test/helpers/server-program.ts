@@ -1,10 +1,8 @@
-import { type ChildProcess, spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { accessSync, chownSync, constants, readdirSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
 import process from 'node:process'
+import { RunningProgram } from './running-program.ts'
 
-const READY_MS_MAX = 20_000
 const DEBIAN_POSTGRES = '/usr/lib/postgresql'
 /** User and group of server programs that refuse to run as root: nobody. */
 const NOBODY = 65_534
@@ -55,16 +53,8 @@ export interface ServerProgramOptions {
 }
 
 /** Server of another project in a process of its own, on a socket in a folder of the test. */
-export class ServerProgram implements AsyncDisposable {
-  readonly #child: ChildProcess
-  readonly #signal: NodeJS.Signals
-  readonly #ended: Promise<unknown>
-
-  private constructor(child: ChildProcess, signal: NodeJS.Signals) {
-    this.#child = child
-    this.#signal = signal
-    this.#ended = once(child, 'close')
-  }
+export class ServerProgram extends RunningProgram {
+  #stopSignal: NodeJS.Signals = 'SIGKILL'
 
   /** Starts a program, and resolves when it is ready. */
   static async start(
@@ -72,36 +62,23 @@ export class ServerProgram implements AsyncDisposable {
     words: readonly string[],
     { cwd, ready, signal }: ServerProgramOptions,
   ): Promise<ServerProgram> {
-    const child = spawn(program, words, { cwd, ...userWithout(cwd), stdio: 'pipe' })
-    const server = new ServerProgram(child, signal)
-    let output = ''
-    await new Promise<void>((resolve, reject) => {
-      const fail = (): void => {
-        child.kill('SIGKILL')
-        reject(new Error(`${program} is not ready: ${output}`))
-      }
-      const timer = setTimeout(fail, READY_MS_MAX)
-      const read = (chunk: unknown): void => {
-        output += String(chunk)
-        if (!ready.test(output)) return
-        clearTimeout(timer)
-        resolve()
-      }
-      child.stdout.on('data', read)
-      child.stderr.on('data', read)
-      child.once('error', reject)
-      child.once('close', fail)
-    })
+    const server = new ServerProgram(program, words, { cwd, ...userWithout(cwd) })
+    server.#stopSignal = signal
+    try {
+      await server.printed(ready)
+    } catch (cause) {
+      server.signal('SIGKILL')
+      throw new Error(`${program} is not ready`, { cause })
+    }
     return server
   }
 
   /** Sends a signal, such as SIGSTOP. */
   signal(signal: NodeJS.Signals): void {
-    this.#child.kill(signal)
+    this.child.kill(signal)
   }
 
-  async [Symbol.asyncDispose](): Promise<void> {
-    if (this.#child.exitCode === null) this.#child.kill(this.#signal)
-    await this.#ended
+  override async [Symbol.asyncDispose](): Promise<void> {
+    await this.stop(this.#stopSignal)
   }
 }

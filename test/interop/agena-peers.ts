@@ -1,5 +1,6 @@
 import { join } from 'node:path'
-import { type AgenaEnd, AgenaProcess } from '../helpers/agena-process.ts'
+import { AgenaProcess } from '../helpers/agena-process.ts'
+import type { ProgramEnd } from '../helpers/running-program.ts'
 import { type Cluster, type PeerOptions, sharedBrokerSettings } from './cluster.ts'
 
 const READY_TIMEOUT_MS = 120_000
@@ -11,7 +12,7 @@ export class AgenaRefusal extends Error {
   /** Standard output and standard error. */
   readonly output: string
 
-  constructor({ exitCode, stdout, stderr }: AgenaEnd) {
+  constructor({ exitCode, stdout, stderr }: ProgramEnd) {
     const output = `${stdout}${stderr}`.trim()
     super(`agena ended with ${exitCode}: ${output}`)
     this.exitCode = exitCode

@@ -3,8 +3,9 @@ import { messagesIn, type StoredMessage } from '../../../engine/format/stored-me
 import { RequestCode } from '../../../net/protocol/request-code.ts'
 import { RemotingClient } from '../../../net/remoting/remoting-client.ts'
 import type { RemotingCommand } from '../../../net/remoting/remoting-command.ts'
-import { type AgenaEnd, AgenaProcess } from '../../helpers/agena-process.ts'
+import { AgenaProcess } from '../../helpers/agena-process.ts'
 import { type Fields, requestOf } from '../../helpers/request-of.ts'
+import type { ProgramEnd } from '../../helpers/running-program.ts'
 import { pullFields } from '../../helpers/running-standalone.ts'
 
 const TIMEOUT_MS = 60_000
@@ -104,7 +105,7 @@ export class KilledBroker {
   }
 
   /** Stops the broker cleanly. Returns its output and exit code. */
-  async stop(): Promise<AgenaEnd> {
+  async stop(): Promise<ProgramEnd> {
     await this.#hangUp()
     process.kill(this.#pid, 'SIGTERM')
     return this.process.ended
