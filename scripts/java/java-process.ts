@@ -1,9 +1,6 @@
-import { type ChildProcess, spawn } from 'node:child_process'
-import { once } from 'node:events'
-import { closeSync, existsSync, mkdirSync, openSync } from 'node:fs'
-import { readFile } from 'node:fs/promises'
+import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { createInterface } from 'node:readline'
+import { lastLines, PeerProcess } from '../peer-process.ts'
 import type { JavaToolchain } from './java-toolchain.ts'
 
 /** Time from SIGTERM until a program is killed. */
@@ -15,7 +12,6 @@ const DEFAULT_HEAP_MIB = 512
  * they ask a port on which nobody listens.
  */
 const NO_ADDRESS_SERVER = '127.0.0.1:1'
-const LOG_TAIL_LINES = 20
 
 /** Packages of the JDK that RocketMQ uses by reflection. JDK 17 opens them only on request. */
 const OPENED_PACKAGES = [
@@ -53,69 +49,39 @@ export interface JavaResult {
 }
 
 /** Running Java program. */
-export class JavaProcess {
-  readonly logPath: string
+export class JavaProcess extends PeerProcess {
   /** RocketMQ's own log, as configured in rmq.logback.xml. */
   readonly #rocketmqLogPath: string
-  readonly #child: ChildProcess
-  readonly #exited: Promise<number | null>
   readonly #lines: string[] = []
   readonly #listeners = new Set<() => void>()
-  readonly #lineListeners = new Set<(line: string) => void>()
   #isExited = false
 
   constructor(toolchain: JavaToolchain, program: JavaProgram) {
-    mkdirSync(program.scratch, { recursive: true })
-    this.logPath = join(program.scratch, `${program.mainClass.split('.').at(-1)}.log`)
-    this.#rocketmqLogPath = join(program.scratch, 'rocketmq.log')
-    const log = openSync(this.logPath, 'a')
-    const [command, ...words] = [
-      ...(program.under ?? []),
-      'java',
-      ...commandLine(toolchain, program),
-    ]
-    this.#child = spawn(command!, words, {
-      cwd: program.scratch,
-      env: { ...process.env, ROCKETMQ_HOME: program.scratch, HOME: program.scratch },
-      stdio: [program.hasInput === true ? 'pipe' : 'ignore', 'pipe', log],
-    })
-    closeSync(log)
-    this.#exited = once(this.#child, 'close').then(([code]) => {
+    const { scratch, mainClass, under = [], hasInput = false } = program
+    mkdirSync(scratch, { recursive: true })
+    const [command, ...words] = [...under, 'java', ...commandLine(toolchain, program)]
+    const logName = `${mainClass.split('.').at(-1)}.log`
+    const env = { ROCKETMQ_HOME: scratch }
+    super({ command: command!, arguments: words, scratch, logName, env, hasInput })
+    this.#rocketmqLogPath = join(scratch, 'rocketmq.log')
+    this.child.once('close', () => {
       this.#isExited = true
       this.#notify()
-      return code as number | null
     })
-    const output = this.#child.stdout
-    if (output === null) throw new Error('a Java program without standard output')
-    createInterface({ input: output }).on('line', (line) => {
+    this.onLine((line) => {
       this.#lines.push(line)
       this.#notify()
-      for (const listener of this.#lineListeners) listener(line)
     })
   }
 
   get pid(): number {
-    if (this.#child.pid === undefined) throw new Error('the Java program did not start')
-    return this.#child.pid
+    if (this.child.pid === undefined) throw new Error('the Java program did not start')
+    return this.child.pid
   }
 
   /** Lines of standard output so far. */
   get lines(): readonly string[] {
     return this.#lines
-  }
-
-  /** Calls `listener` with each new line. */
-  onLine(listener: (line: string) => void): void {
-    this.#lineListeners.add(listener)
-  }
-
-  writeLine(line: string): void {
-    this.#child.stdin?.write(`${line}\n`)
-  }
-
-  /** Resolves with the exit code, or null after a signal. */
-  get exited(): Promise<number | null> {
-    return this.#exited
   }
 
   /** Waits for a line that matches. Rejects when the program ends or `timeoutMs` passes. */
@@ -136,20 +102,14 @@ export class JavaProcess {
   /** Sends SIGTERM, and SIGKILL when the program does not end. */
   async stop(): Promise<void> {
     if (this.#isExited) return
-    this.#child.kill('SIGTERM')
-    const timer = setTimeout(() => this.#child.kill('SIGKILL'), STOP_GRACE_MS)
-    await this.#exited
+    this.child.kill('SIGTERM')
+    const timer = setTimeout(() => this.child.kill('SIGKILL'), STOP_GRACE_MS)
+    await this.exited
     clearTimeout(timer)
   }
 
-  /** Sends SIGKILL. */
-  async kill(): Promise<void> {
-    this.#child.kill('SIGKILL')
-    await this.#exited
-  }
-
   /** The last lines of the output and the logs, for error messages. */
-  async logTail(): Promise<string> {
+  override async logTail(): Promise<string> {
     const logs = await Promise.all([this.logPath, this.#rocketmqLogPath].map(lastLines))
     return [...this.#lines.slice(-10), ...logs.flat()].join('\n')
   }
@@ -169,11 +129,6 @@ export class JavaProcess {
   #notify(): void {
     for (const listener of [...this.#listeners]) listener()
   }
-}
-
-async function lastLines(path: string): Promise<readonly string[]> {
-  if (!existsSync(path)) return []
-  return (await readFile(path, 'utf8')).trimEnd().split('\n').slice(-LOG_TAIL_LINES)
 }
 
 /** Runs a Java program to its end. */

@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import { packageRoot } from '../../../scripts/package-root.ts'
-import { PeerProcess } from '../peer-process.ts'
+import { PeerProcess } from '../../../scripts/peer-process.ts'
 import { RequestChannel } from '../request-channel.ts'
 import type { ClientProgram } from './client-program.ts'
 

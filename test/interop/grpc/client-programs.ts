@@ -8,7 +8,7 @@ import { promisify } from 'node:util'
 import { JavaProcess } from '../../../scripts/java/java-process.ts'
 import { compileJava, resolveJars } from '../../../scripts/java/java-toolchain.ts'
 import { packageRoot } from '../../../scripts/package-root.ts'
-import { PeerProcess } from '../peer-process.ts'
+import { PeerProcess } from '../../../scripts/peer-process.ts'
 import type { LineProcess } from '../request-channel.ts'
 
 const run = promisify(execFile)
