@@ -186,7 +186,9 @@ export class LogScanner {
     const isInWindow = offset >= this.#windowStart && offset < this.#windowEnd
     if (!isInWindow) return Verdict.NEED_MORE
     const limit = Math.min(this.#windowEnd, end) - this.#windowStart
-    return readRecord(this.#buffer, offset - this.#windowStart, limit, this.view, this.#options)
+    // Beyond 2 GiB of log, V8 would keep this and all positions of the view as floats.
+    const at = (offset - this.#windowStart) | 0
+    return readRecord(this.#buffer, at, limit, this.view, this.#options)
   }
 
   #stepOf(verdict: RecordVerdict, offset: number): ScanStep {
