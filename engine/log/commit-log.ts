@@ -57,6 +57,8 @@ export interface CommitLogConfig {
   readonly messageBytesMax: number
   /** @default the system's */
   readonly clock?: Clock | undefined
+  /** @internal Room in {@link CommitLog.memory} for the code that appends. @default a broker's */
+  readonly appenderBytes?: number | undefined
 }
 
 export class CommitLog {
@@ -114,7 +116,7 @@ export class CommitLog {
     this.#messageBytesMax = config.messageBytesMax
     this.#listener = listener
     const stagingBytes = stagingBytesFor(config.messageBytesMax)
-    this.memory = LinearMemory.reserve(stagingBytes + APPENDER_BYTES)
+    this.memory = LinearMemory.reserve(stagingBytes + (config.appenderBytes ?? APPENDER_BYTES))
     const staging = new ChecksumBuffer(stagingBytes, this.memory)
     this.#staging = staging.bytes
     this.#stagingAt = this.memory?.positionOf(staging.bytes) ?? -1

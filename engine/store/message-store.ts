@@ -73,6 +73,8 @@ export interface MessageStorePlace {
   readonly batchTopics?: readonly string[] | undefined
   /** @default the system's */
   readonly clock?: Clock | undefined
+  /** @internal See `CommitLogConfig`. @default a broker's */
+  readonly appenderBytes?: number | undefined
 }
 
 /** A locked directory with its recovery plan. Nothing in it has been changed yet. */
@@ -206,7 +208,7 @@ export class MessageStore {
       this.#batchQueues.set(topic, [])
     if (canMap(files)) this.#mapNewest()
     unlessFull(() => this.#warnOfSlowPreparation(logger))
-    const logConfig = { ...config, clock: parts.clock }
+    const logConfig = { ...config, clock: parts.clock, appenderBytes: parts.appenderBytes }
     this.log = new CommitLog(files, this.recovered, logConfig, parts.listener)
     this.topicNames = names
     if (this.recovered.nextSegment !== undefined) this.log.offerSegment(this.recovered.nextSegment)

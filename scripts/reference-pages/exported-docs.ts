@@ -126,6 +126,7 @@ function memberOf(
   const base = { ...doc, name, isOptional: 'optional' in node && Boolean(node.optional) }
   switch (node.type) {
     case 'TSPropertySignature': {
+      if (doc.text.startsWith('@internal')) return []
       const type = annotationOf(file, node.typeAnnotation)
       const signature = base.isOptional ? type.replace(/ \| undefined$/, '') : type
       return [{ ...base, signature, isMethod: false }]

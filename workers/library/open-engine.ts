@@ -2,6 +2,7 @@
 import { resolve } from 'node:path'
 import { describeError, StoreError } from '../../engine/base/errors.ts'
 import type { Logger } from '../../engine/base/logger.ts'
+import { MIB } from '../../engine/base/units.ts'
 import { withReserve } from '../../engine/file/disk-reserve.ts'
 import { nodeFileSystem } from '../../engine/file/node-file-system.ts'
 import { DurableMarkWriter } from '../../engine/store/durable-mark.ts'
@@ -10,6 +11,12 @@ import { ThreadedStore, type ThreadedStoreOptions } from '../store/threaded-stor
 import { orClose } from '../threads/or-close.ts'
 import { restoreIfEmpty, startTier } from '../tier/open-tier.ts'
 import { checkPath, isRecord } from './arguments.ts'
+
+/**
+ * The buffers of `LogAppender` take a quarter of this. V8 counts even untouched room as allocated,
+ * so a broker's would make every second open collect the whole heap of the program.
+ */
+const APPENDER_BYTES = MIB
 
 /** Options of `openStore`. */
 export interface LogStoreOptions extends ThreadedStoreOptions {
@@ -40,7 +47,8 @@ export async function openEngine(
   }
   const all = { ...options, ...folders }
   await restoreIfEmpty(root, all)
-  const store = await ThreadedStore.open(root, all, [], true, isOwnerReady)
+  const own = { ...all, appenderBytes: APPENDER_BYTES }
+  const store = await ThreadedStore.open(root, own, [], true, isOwnerReady)
   await startTier(store, 'owner')
   store.tier?.lead()
   if (publishWritten) await orClose(store, () => publishWrites(store, options.logger))

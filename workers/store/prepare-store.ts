@@ -66,6 +66,7 @@ export async function prepareStore(
     onScanProgress,
     isBuildingLimited = false,
     clock,
+    appenderBytes,
     size,
     ...options
   } = given
@@ -77,7 +78,7 @@ export async function prepareStore(
   )
   const usesMmapIo = isNative && config.mapping === 'mmap-io'
   const files = nodeFileSystem(usesMmapIo ? loadMmapIoRegions() : undefined)
-  const place = { files, directory, config, logger, batchTopics, clock }
+  const place = { files, directory, config, logger, batchTopics, clock, appenderBytes }
   // Loading koffi, examining the store and opening it each take tens of milliseconds the first
   // time, so the event loop runs between them.
   await nextTurn()

@@ -21,4 +21,6 @@ export interface ThreadedStoreOptions extends StoreOptions {
   readonly isBuildingLimited?: boolean | undefined
   /** The source of store timestamps, and of the age of segments. @default the system's */
   readonly clock?: Clock | undefined
+  /** @internal See `CommitLogConfig`. @default a broker's */
+  readonly appenderBytes?: number | undefined
 }

@@ -13,6 +13,7 @@ import {
   openReader,
   openStore,
 } from '../../../workers/index.ts'
+import { openEngine } from '../../../workers/library/open-engine.ts'
 import { segmentNames } from '../../helpers/segment-names.ts'
 import { type TemporaryFolder, temporaryFolder } from '../../helpers/temporary-folder.ts'
 
@@ -359,6 +360,11 @@ test('a small store takes less than 32 MiB, and keeps its sizes without options'
   const before = sizes()
   await (await openStore(path)).close()
   expect(new Set(sizes())).toEqual(new Set(before))
+})
+
+test('a store reserves far less than the 32 MiB at which V8 collects garbage', async () => {
+  await using store = await openEngine(newPath(), { size: 'small' }, () => true)
+  expect(store.log.memory?.bytes.length ?? 0).toBeLessThan(8 * 2 ** 20)
 })
 
 test('writes that wait leave no gap when a large one is rejected', async () => {
