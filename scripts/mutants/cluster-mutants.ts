@@ -22,8 +22,8 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         path: 'net/broker/assignment/message-request-modes.ts',
-        from: 'unpack: (snapshot) => snapshot.messageRequestModeMap',
-        to: 'unpack: () => this.#modes',
+        from: 'replicas: FORMAT',
+        to: 'replicas: { ...FORMAT, unpack: () => this.#modes.byKey }',
       },
     ],
     test,

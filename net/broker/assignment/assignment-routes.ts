@@ -6,7 +6,6 @@
 import type { Store } from '../../../workers/store/store.ts'
 import {
   MessageRequestMode,
-  MessageRequestModeTable,
   MODE_POP,
   MODE_PULL,
   QueryAssignmentRequestBody,
@@ -174,6 +173,6 @@ function setMode(parts: AssignmentParts, request: RemotingCommand): RemotingComm
 }
 
 function allModes(modes: MessageRequestModes, request: RemotingCommand): RemotingCommand {
-  const body = encodeBody(MessageRequestModeTable, modes.table())
+  const body = modes.keyed.snapshot(undefined)
   return createResponse(request, ResponseCode.SUCCESS, { body })
 }

@@ -8,71 +8,50 @@ import { type MessageRequestMode, MessageRequestModeTable } from '../../protocol
 import { decodeBody, encodeBody } from '../../protocol/json-shape.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import { createRequest } from '../../remoting/remoting-command.ts'
-import { ConfigFile } from '../base/config-file.ts'
-import { keyedTable, sortedByKey } from '../base/keyed-table.ts'
-import { TableJournal } from '../base/table-journal.ts'
+import { type KeyedTable, keyedTable, savedIn, sortedByKey } from '../base/keyed-table.ts'
+import { type MapFormat, SavedMap } from '../base/saved-map.ts'
 
 type GroupModes = Map<string, MessageRequestMode>
 
+const FORMAT: MapFormat<GroupModes, MessageRequestModeTable> = {
+  shape: MessageRequestModeTable,
+  pack: (messageRequestModeMap) => ({ messageRequestModeMap }),
+  unpack: (table) => table.messageRequestModeMap,
+}
+
 export class MessageRequestModes {
-  readonly keyed = keyedTable<GroupModes, MessageRequestModeTable>({
-    file: 'config/messageRequestMode.json',
-    journal: new TableJournal(),
-    keys: () => this.#modes.keys(),
-    get: (topic) => this.#modes.get(topic),
-    set: (topic, groups) => this.#set(topic, groups),
-    save: () => this.#file.save(),
-    async poll(master) {
-      return (await master.ask(createRequest(RequestCode.GET_ALL_MESSAGE_REQUEST_MODE))).body
-    },
-    replicas: {
-      shape: MessageRequestModeTable,
-      pack: (messageRequestModeMap) => ({ messageRequestModeMap }),
-      unpack: (snapshot) => snapshot.messageRequestModeMap,
-    },
-    shards: {
-      format(groups, topic) {
-        const messageRequestModeMap = new Map([[topic, sortedByKey(groups)]])
-        return encodeBody(MessageRequestModeTable, { messageRequestModeMap }).toString()
-      },
-      parse: (text, topic) =>
-        decodeBody(MessageRequestModeTable, Buffer.from(text)).messageRequestModeMap.get(topic)!,
-    },
-  })
-  readonly #file: ConfigFile<MessageRequestModeTable>
+  readonly keyed: KeyedTable
   /** By topic, then by group. */
-  readonly #modes: MessageRequestModeTable['messageRequestModeMap']
+  readonly #modes: SavedMap<GroupModes, MessageRequestModeTable>
 
   /** @throws {ConfigFileError} `BROKER_TABLE_UNREADABLE` */
   constructor(configDirectory: string, logger: Logger) {
-    this.#file = new ConfigFile({
-      path: join(configDirectory, 'messageRequestMode.json'),
-      shape: MessageRequestModeTable,
-      content: () => this.table(),
-      isOptional: true,
-      logger,
+    const path = join(configDirectory, 'messageRequestMode.json')
+    this.#modes = new SavedMap({ path, format: FORMAT, logger })
+    this.keyed = keyedTable<GroupModes, MessageRequestModeTable>({
+      file: 'config/messageRequestMode.json',
+      ...savedIn(this.#modes),
+      async poll(master) {
+        return (await master.ask(createRequest(RequestCode.GET_ALL_MESSAGE_REQUEST_MODE))).body
+      },
+      replicas: FORMAT,
+      shards: {
+        format(groups, topic) {
+          const messageRequestModeMap = new Map([[topic, sortedByKey(groups)]])
+          return encodeBody(MessageRequestModeTable, { messageRequestModeMap }).toString()
+        },
+        parse: (text, topic) =>
+          decodeBody(MessageRequestModeTable, Buffer.from(text)).messageRequestModeMap.get(topic)!,
+      },
     })
-    this.#modes = this.#file.load()?.messageRequestModeMap ?? new Map()
   }
 
   get(topic: string, group: string): MessageRequestMode | undefined {
-    return this.#modes.get(topic)?.get(group)
+    return this.#modes.byKey.get(topic)?.get(group)
   }
 
   put(mode: MessageRequestMode): void {
-    const groups = this.#modes.get(mode.topic) ?? new Map<string, MessageRequestMode>()
-    this.#set(mode.topic, groups.set(mode.consumerGroup, mode))
-  }
-
-  /** The table as code 402 returns it. */
-  table(): MessageRequestModeTable {
-    return { messageRequestModeMap: this.#modes }
-  }
-
-  #set(topic: string, groups: GroupModes | undefined): void {
-    if (groups === undefined) this.#modes.delete(topic)
-    else this.#modes.set(topic, groups)
-    this.#file.noteChange()
-    this.keyed.journal.note(topic)
+    const groups = this.#modes.byKey.get(mode.topic) ?? new Map<string, MessageRequestMode>()
+    this.#modes.setEntry(mode.topic, groups.set(mode.consumerGroup, mode))
   }
 }

@@ -7,8 +7,9 @@
  */
 import { isDeepStrictEqual } from 'node:util'
 import { STORE_FILES } from '../../../engine/file/store-files.ts'
-import { decodeBody, encodeBody, type JsonShape } from '../../protocol/json-shape.ts'
-import type { ReplicatedTable, Table } from './table.ts'
+import { decodeBody, encodeBody } from '../../protocol/json-shape.ts'
+import type { SavedMap } from './saved-map.ts'
+import type { ReplicatedTable, Table, TableFormat } from './table.ts'
 import type { TableJournal, TableKeys } from './table-journal.ts'
 
 type Rows = typeof STORE_FILES
@@ -23,10 +24,7 @@ export interface TableDeclaration<Entry, Snapshot>
   readonly get: (key: string) => Entry | undefined
   /** Adds, replaces or deletes an entry, and notes its key in the journal. */
   readonly set: (key: string, entry: Entry | undefined) => void
-  readonly replicas: {
-    readonly shape: JsonShape<Snapshot>
-    readonly pack: (entries: Map<string, Entry>) => Snapshot
-    readonly unpack: (snapshot: Snapshot) => Iterable<readonly [string, Entry]>
+  readonly replicas: TableFormat<Entry, Snapshot> & {
     /** The keys that a snapshot replaces. @default those that came with it */
     readonly replacedKeys?: (snapshot: Snapshot, keys: TableKeys) => TableKeys
     /** Takes over what a snapshot has beside its entries. */
@@ -88,6 +86,19 @@ export function keyedTable<Entry, Snapshot>(table: TableDeclaration<Entry, Snaps
       for (const [key, entry] of adopted) if (!isDeepStrictEqual(get(key), entry)) set(key, entry)
       replicas.onAdopted?.(snapshot)
     },
+  }
+}
+
+/** The members of a declaration whose entries are those of `map`. */
+export function savedIn<Entry, Document>(
+  map: SavedMap<Entry, Document>,
+): Pick<TableDeclaration<Entry, Document>, 'journal' | 'keys' | 'get' | 'set' | 'save'> {
+  return {
+    journal: map.journal,
+    keys: () => map.byKey.keys(),
+    get: (key) => map.byKey.get(key),
+    set: (key, entry) => map.setEntry(key, entry),
+    save: () => map.save(),
   }
 }
 

@@ -5,6 +5,7 @@
  *   progress    offsets. May lag; a replica adopts it when its log has what it refers to
  *   local       belongs to one broker, or is derived from its log. Not replicated
  */
+import type { JsonShape } from '../../protocol/json-shape.ts'
 import type { Connection } from '../../remoting/connection.ts'
 import type { RemotingCommand } from '../../remoting/remoting-command.ts'
 import type { TableJournal, TableKeys } from './table-journal.ts'
@@ -41,6 +42,13 @@ export interface ReplicatedTable extends SavedTable {
   poll?(master: PolledMaster): Promise<Buffer | undefined>
   /** Whether {@link poll} copies the table from this master. @default true */
   isPolledFrom?(master: PolledMaster): boolean
+}
+
+/** How the entries of a table are written as one JSON document. */
+export interface TableFormat<Entry, Document> {
+  readonly shape: JsonShape<Document>
+  readonly pack: (entries: Map<string, Entry>) => Document
+  readonly unpack: (document: Document) => Iterable<readonly [string, Entry]>
 }
 
 /** A master of RocketMQ, or of Agena before it synchronized tables. */

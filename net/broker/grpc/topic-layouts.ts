@@ -2,6 +2,7 @@
  * The other brokers of each topic with message groups, in `agena/topic-layouts.json`. Name servers
  * list only the brokers that run. This table applies the rules of `group-homes.ts`.
  */
+import { join } from 'node:path'
 import { systemClock } from '../../../engine/base/real-timers.ts'
 import type { BrokerQueues } from '../../grpc/operations.ts'
 import {
@@ -14,14 +15,14 @@ import {
   type Sighting,
 } from '../../protocol/group-homes.ts'
 import { encodeHeaderFields } from '../../protocol/header-table.ts'
-import { decodeBody, textMap } from '../../protocol/json-shape.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { GetTopicConfigRequestHeader } from '../../protocol/topic-config.ts'
 import { type LayoutReport, type Member, TopicLayout } from '../../protocol/topic-layout.ts'
 import { formatAddress } from '../../remoting/address.ts'
 import { createRequest } from '../../remoting/remoting-command.ts'
-import { ProgressMap } from '../base/progress-map.ts'
+import { objectFormat, SavedMap } from '../base/saved-map.ts'
+import type { ReplicatedTable } from '../base/table.ts'
 import type { GatewayParts } from './gateway-parts.ts'
 import { hasGroups, kindOf, type TopicKind } from './message-types.ts'
 import { RollCalls } from './roll-calls.ts'
@@ -43,7 +44,9 @@ export interface FoundBroker {
   readonly knows?: readonly string[]
 }
 
-export class TopicLayouts extends ProgressMap<TopicLayout> {
+export class TopicLayouts extends SavedMap<TopicLayout> implements ReplicatedTable {
+  readonly kind = 'progress'
+  readonly name = 'topic-layouts'
   readonly rollCalls: RollCalls
   readonly #parts: GatewayParts
   readonly #startedMs = systemClock()
@@ -56,12 +59,13 @@ export class TopicLayouts extends ProgressMap<TopicLayout> {
 
   /** @throws {ConfigFileError} `BROKER_TABLE_UNREADABLE` */
   constructor(parts: GatewayParts) {
-    super(parts.store.layout.work, 'topic-layouts', TopicLayout, parts.logger)
+    const path = join(parts.store.layout.work, 'topic-layouts.json')
+    super({ path, format: objectFormat(TopicLayout), logger: parts.logger })
     this.#parts = parts
     this.rollCalls = new RollCalls(parts, () => this.#removeLeavers())
     for (const [topic, { brokers }] of this.byKey) {
       if (hasGroupsHere(parts, topic)) this.#watch(brokers)
-      else if (this.byKey.delete(topic)) this.noteChange(topic)
+      else this.setEntry(topic, undefined)
     }
     for (const { name } of parts.topics.values()) {
       if (routesGroupsHere(parts, name) && !this.of(name).isComplete) this.#inherited.add(name)
@@ -74,7 +78,7 @@ export class TopicLayouts extends ProgressMap<TopicLayout> {
 
   /** A slave keeps what its master does not know. */
   override adopt(snapshot: Buffer): void {
-    for (const [topic, layout] of decodeBody(textMap(TopicLayout), snapshot)) {
+    for (const [topic, layout] of this.decode(snapshot)) {
       this.#set(topic, merged(this.of(topic), layout))
     }
   }
@@ -220,10 +224,9 @@ export class TopicLayouts extends ProgressMap<TopicLayout> {
     const isUrgent = !isAlike(layout, this.of(topic))
     // This broker also gives routes for topics that it lacks, and does not hear of their deletion.
     const isKept = layout.brokers.size > 0 || hasGroupsHere(this.#parts, topic)
-    if (isKept) this.byKey.set(topic, layout)
-    else if (!this.byKey.delete(topic)) return
+    if (!isKept && !this.byKey.has(topic)) return
     this.#watch(layout.brokers)
-    this.noteChange(topic)
+    this.setEntry(topic, isKept ? layout : undefined)
     if (isUrgent) void this.save()
   }
 

@@ -10,14 +10,21 @@ import {
 } from '../../protocol/rate-limit.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { BrokerError } from '../base/broker-error.ts'
-import { ConfigFile } from '../base/config-file.ts'
 import { ConfigFileError } from '../base/config-file-error.ts'
-import { keyedTable } from '../base/keyed-table.ts'
-import { TableJournal } from '../base/table-journal.ts'
+import { type KeyedTable, keyedTable, savedIn } from '../base/keyed-table.ts'
+import { type MapFormat, SavedMap } from '../base/saved-map.ts'
 
 export const RATE_LIMIT_COUNT_MAX = 10_000
 
-const SavedLimits = object({ limits: list(RateLimitJson) })
+interface SavedLimits {
+  readonly limits: RateLimit[]
+}
+
+const FORMAT: MapFormat<RateLimit, SavedLimits> = {
+  shape: object({ limits: list(RateLimitJson) }),
+  pack: (entries) => ({ limits: [...entries.values()] }),
+  unpack: ({ limits }) => limits.map((limit) => [keyOf(limit), limit] as const),
+}
 
 type Listener = (names: readonly RateLimitName[]) => void
 
@@ -26,47 +33,33 @@ export function keyOf({ direction, resource }: RateLimitName): string {
 }
 
 export class RateLimitTable {
-  readonly keyed = keyedTable<RateLimit, { limits: RateLimit[] }>({
-    file: 'agena/rate-limits.json',
-    journal: new TableJournal(),
-    keys: () => this.#limits.keys(),
-    get: (key) => this.get(key),
-    set: (key, limit) => (limit === undefined ? void this.remove(key) : this.put(limit)),
-    save: () => this.#file.save(),
-    replicas: {
-      shape: SavedLimits,
-      pack: (entries) => ({ limits: [...entries.values()] }),
-      unpack: ({ limits }) => limits.map((limit) => [keyOf(limit), limit] as const),
-    },
-    shards: {
-      format: (limit) => encodeBody(RateLimitJson, limit).toString(),
-      parse: (text) => decodeBody(RateLimitJson, Buffer.from(text)),
-    },
-  })
-  readonly #limits = new Map<string, RateLimit>()
-  readonly #file: ConfigFile<{ limits: RateLimit[] }>
+  readonly keyed: KeyedTable
+  readonly #limits: SavedMap<RateLimit, SavedLimits>
   readonly #listeners: Listener[] = []
 
   /** @throws {ConfigFileError} `BROKER_TABLE_UNREADABLE` */
   constructor(workDirectory: string, logger: Logger) {
     const path = join(workDirectory, 'rate-limits.json')
-    const content = () => ({ limits: this.all })
-    this.#file = new ConfigFile({ path, shape: SavedLimits, content, isOptional: true, logger })
-    for (const limit of this.#file.load()?.limits ?? []) {
-      const flaw = this.#flawOf(limit)
-      if (flaw !== undefined) {
-        throw new ConfigFileError('BROKER_TABLE_UNREADABLE', `cannot read ${path}: ${flaw}`)
-      }
-      this.#limits.set(keyOf(limit), limit)
-    }
+    const unpack = ({ limits }: SavedLimits) => checkedLimits(limits, path)
+    this.#limits = new SavedMap({ path, format: { ...FORMAT, unpack }, logger })
+    this.keyed = keyedTable<RateLimit, SavedLimits>({
+      file: 'agena/rate-limits.json',
+      ...savedIn(this.#limits),
+      set: (key, limit) => (limit === undefined ? void this.remove(key) : this.put(limit)),
+      replicas: FORMAT,
+      shards: {
+        format: (limit) => encodeBody(RateLimitJson, limit).toString(),
+        parse: (text) => decodeBody(RateLimitJson, Buffer.from(text)),
+      },
+    })
   }
 
   get all(): RateLimit[] {
-    return [...this.#limits.values()]
+    return [...this.#limits.byKey.values()]
   }
 
   get(key: string): RateLimit | undefined {
-    return this.#limits.get(key)
+    return this.#limits.byKey.get(key)
   }
 
   onChange(listener: Listener): void {
@@ -75,29 +68,40 @@ export class RateLimitTable {
 
   /** @throws {BrokerError} INVALID_PARAMETER */
   put(limit: RateLimit): void {
-    const flaw = this.#flawOf(limit)
+    const flaw = flawOf(limit, this.#limits.byKey)
     if (flaw !== undefined) throw new BrokerError(ResponseCode.INVALID_PARAMETER, flaw)
-    this.#limits.set(keyOf(limit), limit)
-    this.#changed([limit])
+    this.#set(limit, limit)
   }
 
   /** @returns false when there is no such limit */
   remove(key: string): boolean {
-    const limit = this.#limits.get(key)
+    const limit = this.get(key)
     if (limit === undefined) return false
-    this.#limits.delete(key)
-    this.#changed([limit])
+    this.#set(limit, undefined)
     return true
   }
 
-  #flawOf(limit: RateLimit): string | undefined {
-    const isFull = this.#limits.size >= RATE_LIMIT_COUNT_MAX && !this.#limits.has(keyOf(limit))
-    return isFull ? `a broker has at most ${RATE_LIMIT_COUNT_MAX} limits` : flawOfRateLimit(limit)
+  #set(name: RateLimitName, limit: RateLimit | undefined): void {
+    this.#limits.setEntry(keyOf(name), limit)
+    for (const listener of this.#listeners) listener([name])
   }
+}
 
-  #changed(names: readonly RateLimitName[]): void {
-    this.#file.noteChange()
-    for (const name of names) this.keyed.journal.note(keyOf(name))
-    for (const listener of this.#listeners) listener(names)
+/** The limits of a file by key. @throws {ConfigFileError} `BROKER_TABLE_UNREADABLE` */
+function checkedLimits(limits: readonly RateLimit[], path: string): Map<string, RateLimit> {
+  const table = new Map<string, RateLimit>()
+  for (const limit of limits) {
+    const flaw = flawOf(limit, table)
+    if (flaw !== undefined) {
+      throw new ConfigFileError('BROKER_TABLE_UNREADABLE', `cannot read ${path}: ${flaw}`)
+    }
+    table.set(keyOf(limit), limit)
   }
+  return table
+}
+
+/** Why a limit cannot be put into the table; undefined when it can. */
+function flawOf(limit: RateLimit, table: ReadonlyMap<string, RateLimit>): string | undefined {
+  const isFull = table.size >= RATE_LIMIT_COUNT_MAX && !table.has(keyOf(limit))
+  return isFull ? `a broker has at most ${RATE_LIMIT_COUNT_MAX} limits` : flawOfRateLimit(limit)
 }

@@ -3,9 +3,11 @@
  * `agena/lite-evictions.json`. Node.js and Python ignore the notice, and go on repeating these
  * names. A next master that lacks the subscriptions would give a name to whoever repeats it first.
  */
+import { join } from 'node:path'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { type JsonShape, list, text } from '../../protocol/json-shape.ts'
-import { ProgressMap } from '../base/progress-map.ts'
+import { objectFormat, SavedMap } from '../base/saved-map.ts'
+import type { ReplicatedTable } from '../base/table.ts'
 
 const NameList = list(text)
 export const NameSet: JsonShape<Set<string>> = {
@@ -25,10 +27,13 @@ export function groupAndClientOf(key: string): readonly [group: string, clientId
 }
 
 /** By {@link clientKeyOf}. The oldest name comes first. */
-export class Evictions extends ProgressMap<Set<string>> {
+export class Evictions extends SavedMap<Set<string>> implements ReplicatedTable {
+  readonly kind = 'progress'
+  readonly name = 'lite-evictions'
+
   /** @throws {ConfigFileError} `BROKER_TABLE_UNREADABLE` */
   constructor(work: string, logger: Logger) {
-    super(work, 'lite-evictions', NameSet, logger)
+    super({ path: join(work, 'lite-evictions.json'), format: objectFormat(NameSet), logger })
   }
 
   get clientKeys(): Iterable<string> {
@@ -42,19 +47,17 @@ export class Evictions extends ProgressMap<Set<string>> {
   /** @param countMax beyond so many names of the client, its oldest is forgotten */
   add(key: string, name: string, countMax: number): void {
     const names = this.byKey.get(key) ?? new Set()
-    this.byKey.set(key, names.add(name))
+    this.setEntry(key, names.add(name))
     if (names.size > countMax) this.remove(key, names.values().next().value!)
-    this.noteChange(key)
   }
 
   remove(key: string, name: string): void {
     const names = this.byKey.get(key)
     if (names?.delete(name) !== true) return
-    if (names.size === 0) this.byKey.delete(key)
-    this.noteChange(key)
+    this.setEntry(key, names.size > 0 ? names : undefined)
   }
 
   removeClient(key: string): void {
-    if (this.byKey.delete(key)) this.noteChange(key)
+    if (this.byKey.has(key)) this.setEntry(key, undefined)
   }
 }

@@ -5,11 +5,13 @@
  *
  * An entry has a few of a client's names, so that replicas get little for a change of one.
  */
+import { join } from 'node:path'
 import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { KIB, MIB } from '../../../engine/base/units.ts'
 import { int64, object } from '../../protocol/json-shape.ts'
-import { ProgressMap } from '../base/progress-map.ts'
+import { objectFormat, SavedMap } from '../base/saved-map.ts'
+import type { ReplicatedTable } from '../base/table.ts'
 import { NameSet } from './evictions.ts'
 
 const ENTRY_NAMES_MAX = 32
@@ -29,7 +31,9 @@ interface Entry {
 const Entry = object<Entry>({ names: NameSet, seenAtMs: int64 })
 
 /** By the number of the entry among its client's, a space, and `clientKeyOf`. */
-export class SavedSubscriptions extends ProgressMap<Entry> {
+export class SavedSubscriptions extends SavedMap<Entry> implements ReplicatedTable {
+  readonly kind = 'progress'
+  readonly name = 'lite-subscriptions'
   readonly #log: LimitedLogger
   /** On a master. Empty entries keep their number, but are not in the table. */
   readonly #byClient = new Map<string, Entry[]>()
@@ -37,7 +41,8 @@ export class SavedSubscriptions extends ProgressMap<Entry> {
   #hasRemovals = false
 
   constructor(work: string, logger: Logger) {
-    super(work, 'lite-subscriptions', Entry, logger, { isDisposable: true })
+    const path = join(work, 'lite-subscriptions.json')
+    super({ path, format: objectFormat(Entry), isDisposable: true, logger })
     this.#log = new LimitedLogger(logger)
   }
 
@@ -55,9 +60,8 @@ export class SavedSubscriptions extends ProgressMap<Entry> {
       for (const name of entry.names) client.names.add(name)
       client.seenAtMs = Math.max(client.seenAtMs, entry.seenAtMs)
       clients.set(clientKey, client)
-      this.noteChange(key)
+      this.setEntry(key, undefined)
     }
-    this.byKey.clear()
     this.#byClient.clear()
     this.#bytes = 0
     return clients
@@ -109,10 +113,7 @@ export class SavedSubscriptions extends ProgressMap<Entry> {
   }
 
   #put(clientKey: string, at: number, entry: Entry): void {
-    const key = `${at} ${clientKey}`
-    if (hasNames(entry)) this.byKey.set(key, entry)
-    else this.byKey.delete(key)
-    this.noteChange(key)
+    this.setEntry(`${at} ${clientKey}`, hasNames(entry) ? entry : undefined)
   }
 }
 

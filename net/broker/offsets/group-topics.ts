@@ -16,21 +16,13 @@ import { describeError } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import type { Store } from '../../../workers/store/store.ts'
 import { fieldInvalid } from '../../protocol/errors.ts'
-import {
-  int64,
-  type JsonShape,
-  numberMap,
-  object,
-  text,
-  textMap,
-} from '../../protocol/json-shape.ts'
+import { int64, type JsonShape, numberMap, object, text } from '../../protocol/json-shape.ts'
 import { poppedTopicOf } from '../../protocol/pop/retry-topics.ts'
 import { RETRY_PREFIX, TOOLS_GROUP } from '../../protocol/system-topics.ts'
 import type { Capability } from '../base/capability.ts'
-import { ConfigFile } from '../base/config-file.ts'
-import { EncodedEntries } from '../base/encoded-entries.ts'
-import { keyedTable } from '../base/keyed-table.ts'
-import { TableJournal } from '../base/table-journal.ts'
+import { type KeyedTable, keyedTable, savedIn } from '../base/keyed-table.ts'
+import { type MapFormat, objectFormat, SavedMap } from '../base/saved-map.ts'
+import type { TableJournal } from '../base/table-journal.ts'
 import type { ClientRegistry } from '../clients/client-registry.ts'
 import type { ConsumerGroupInfo } from '../clients/consumer-group-info.ts'
 import { isBroadcastGroup } from '../subscriptions/group-attributes.ts'
@@ -75,8 +67,10 @@ const EntryShape = object<GroupTopic>({
   state: StateShape,
   starts: numberMap(int64),
 })
-/** By `topic@group`. */
-const GroupTopicTable = textMap(EntryShape)
+const FORMAT: MapFormat<Entry> = {
+  ...objectFormat<Entry>(EntryShape),
+  unpack: (saved) => [...saved].map(([key, entry]) => [key, withoutAbsence(entry)] as const),
+}
 
 export interface GroupTopicsParts {
   readonly store: FirstMessageStore &
@@ -91,36 +85,13 @@ export interface GroupTopicsParts {
 }
 
 export class GroupTopics implements Capability {
-  readonly journal = new TableJournal()
-  readonly keyed = keyedTable<GroupTopic, Map<string, GroupTopic>>({
-    file: 'agena/group-topics.json',
-    journal: this.journal,
-    keys: () => this.#entries.keys(),
-    get: (key) => this.#entries.get(key),
-    set: (key, entry) => this.#change(key, entry),
-    save: () => this.#file.save(),
-    replicas: { shape: GroupTopicTable, pack: (entries) => entries, unpack: (entries) => entries },
-    // They share the state alone: each has its own queues.
-    shards: {
-      format: ({ state }) => (state === 'left' ? undefined : state),
-      parse: (state) => entryOf(state === 'whole' ? state : 'since'),
-      put: (key, entry) => {
-        if (entry.state === 'since' && !this.#isReading(key)) this.#begin(key)
-        else this.#change(key, entry)
-      },
-      remove: (key) => this.remove(key),
-      // A group's retries are on the shard where it has failed.
-      isLocal: (key) => key.startsWith(RETRY_PREFIX),
-    },
-  })
+  readonly journal: TableJournal
+  readonly keyed: KeyedTable
   readonly #parts: GroupTopicsParts
-  readonly #file: ConfigFile<Map<string, GroupTopic>>
-  readonly #entries = new Map<string, Entry>()
+  /** By `topic@group`. */
+  readonly #table: SavedMap<Entry>
+  readonly #entries: ReadonlyMap<string, Entry>
   readonly #index = new KeyIndex()
-  readonly #encoded = new EncodedEntries((key) => {
-    const entry = this.#entries.get(key)
-    return entry && JSON.stringify(EntryShape.write(entry))
-  })
   /** By key, the queues that were removed between a group's subscription and its first read. */
   readonly #missedIds = new Map<string, number[]>()
   #isMaster = false
@@ -131,14 +102,29 @@ export class GroupTopics implements Capability {
   constructor(parts: GroupTopicsParts) {
     const { groups, logger, offsets, store, topics } = parts
     this.#parts = parts
-    this.#file = new ConfigFile({
-      path: join(store.layout.work, 'group-topics.json'),
-      shape: GroupTopicTable,
-      content: () => Buffer.concat(this.#encoded.pieces() ?? [Buffer.from('{}')]),
-      isOptional: true,
-      logger,
+    const path = join(store.layout.work, 'group-topics.json')
+    this.#table = new SavedMap({ path, format: FORMAT, logger })
+    this.#entries = this.#table.byKey
+    this.journal = this.#table.journal
+    this.keyed = keyedTable<GroupTopic, Map<string, GroupTopic>>({
+      file: 'agena/group-topics.json',
+      ...savedIn(this.#table),
+      set: (key, entry) => this.#change(key, entry),
+      replicas: objectFormat(EntryShape),
+      // They share the state alone: each has its own queues.
+      shards: {
+        format: ({ state }) => (state === 'left' ? undefined : state),
+        parse: (state) => entryOf(state === 'whole' ? state : 'since'),
+        put: (key, entry) => {
+          if (entry.state === 'since' && !this.#isReading(key)) this.#begin(key)
+          else this.#change(key, entry)
+        },
+        remove: (key) => this.remove(key),
+        // A group's retries are on the shard where it has failed.
+        isLocal: (key) => key.startsWith(RETRY_PREFIX),
+      },
     })
-    for (const [key, entry] of this.#file.load() ?? []) this.#place(key, entry)
+    for (const key of this.#entries.keys()) this.#index.add(key)
     offsets.plain.onUse = (key) => this.noteUse(key)
     offsets.onRemoved = (key) => {
       if (this.#entries.get(key)?.state === 'left') this.#change(key, undefined)
@@ -394,21 +380,14 @@ export class GroupTopics implements Capability {
   }
 
   #change(key: string, entry: GroupTopic | undefined): void {
-    this.#place(key, entry)
-    this.#file.noteChange()
-    this.journal.note(key)
+    if (entry === undefined) this.#index.delete(key)
+    else this.#index.add(key)
+    this.#table.setEntry(key, entry && withoutAbsence(entry))
   }
+}
 
-  #place(key: string, entry: GroupTopic | undefined): void {
-    this.#encoded.note(key)
-    if (entry === undefined) {
-      this.#entries.delete(key)
-      this.#index.delete(key)
-    } else {
-      this.#entries.set(key, { state: entry.state, starts: entry.starts, absence: undefined })
-      this.#index.add(key)
-    }
-  }
+function withoutAbsence({ state, starts }: GroupTopic): Entry {
+  return { state, starts, absence: undefined }
 }
 
 function entryOf(state: GroupTopic['state']): GroupTopic {

@@ -5,12 +5,14 @@
  * Each count is stored with the queue offset up to which it has counted. So a range may be reported
  * any number of times, as it is after a restart or by the next master, and still counts once.
  */
+import { join } from 'node:path'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { performance } from '../../../engine/base/real-timers.ts'
 import { LIGHT_PREFIX } from '../../../engine/format/light-names.ts'
 import type { Store } from '../../../workers/store/store.ts'
 import { int64, numberMap, object, textMap } from '../../protocol/json-shape.ts'
-import { ProgressMap } from '../base/progress-map.ts'
+import { objectFormat, SavedMap } from '../base/saved-map.ts'
+import type { ReplicatedTable } from '../base/table.ts'
 import { offsetKeyOf, topicAndGroup } from '../offsets/consumer-offsets.ts'
 
 /** Time between two lines about one group and topic. */
@@ -57,7 +59,9 @@ const LossEntry = object<Losses>({
   queues: numberMap(object<QueueLoss>({ count: int64, countedOffset: int64, lastMs: int64 })),
 })
 
-export class LostMessages extends ProgressMap<Losses> {
+export class LostMessages extends SavedMap<Losses> implements ReplicatedTable {
+  readonly kind = 'progress'
+  readonly name = 'lost-messages'
   readonly #store: Store
   readonly #logger: Logger
   /** When each entry was last logged, by `performance.now()`. */
@@ -67,7 +71,8 @@ export class LostMessages extends ProgressMap<Losses> {
 
   /** @throws {ConfigFileError} `BROKER_TABLE_UNREADABLE` */
   constructor(store: Store, logger: Logger) {
-    super(store.layout.work, 'lost-messages', LossEntry, logger)
+    const path = join(store.layout.work, 'lost-messages.json')
+    super({ path, format: objectFormat(LossEntry), logger })
     this.#store = store
     this.#logger = logger
   }
@@ -86,8 +91,7 @@ export class LostMessages extends ProgressMap<Losses> {
     const key = offsetKeyOf(LIGHT_MARK.topic, LIGHT_MARK.group)
     const losses: Losses = this.byKey.get(key) ?? { counts: new Map(), queues: new Map() }
     losses.queues.set(LIGHT_MARK.queueId, { count: 0, countedOffset, lastMs: 0 })
-    this.byKey.set(key, losses)
-    this.noteChange(key)
+    this.setEntry(key, losses)
   }
 
   of({ group, topic, queueId }: GroupQueue): QueueLoss | undefined {
@@ -113,8 +117,7 @@ export class LostMessages extends ProgressMap<Losses> {
       countedOffset: countedOffset ?? this.countedOffsetOf(queue),
       lastMs: this.#store.log.clock(),
     })
-    this.byKey.set(key, losses)
-    this.noteChange(key)
+    this.setEntry(key, losses)
     this.#unreported.set(key, { count: (this.#unreported.get(key)?.count ?? 0) + count, reason })
   }
 
@@ -139,10 +142,9 @@ export class LostMessages extends ProgressMap<Losses> {
   removeWhere(matches: (topic: string, group: string) => boolean): void {
     for (const key of this.byKey.keys()) {
       if (!matches(...topicAndGroup(key))) continue
-      this.byKey.delete(key)
       this.#unreported.delete(key)
       this.#reportedMs.delete(key)
-      this.noteChange(key)
+      this.setEntry(key, undefined)
     }
   }
 }

@@ -16,26 +16,11 @@ import { describeError } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { sleep } from '../../../engine/base/real-timers.ts'
 import type { Store } from '../../../workers/store/store.ts'
-import {
-  boolean,
-  decodeBody,
-  encodeBody,
-  int64,
-  object,
-  textMap,
-} from '../../protocol/json-shape.ts'
+import { boolean, int64, object, textMap } from '../../protocol/json-shape.ts'
 import type { Capability } from '../base/capability.ts'
-import { ConfigFile } from '../base/config-file.ts'
 import { assertDurable, type Durability } from '../base/durability.ts'
-import {
-  entriesOf,
-  type ReplicatedTable,
-  replaceEntries,
-  type Table,
-  type TableKeys,
-  type TableRound,
-} from '../base/table.ts'
-import { TableJournal } from '../base/table-journal.ts'
+import { type MapFormat, SavedMap } from '../base/saved-map.ts'
+import type { ReplicatedTable, Table, TableKeys, TableRound } from '../base/table.ts'
 
 /** Pause of those who wait for a deletion that has failed. It is tried again every second. */
 const RETRY_MS = 100
@@ -45,7 +30,11 @@ interface Deletion {
   readonly isConfirmed: boolean
 }
 
-const DeletionTable = textMap(object<Deletion>({ offset: int64, isConfirmed: boolean }))
+const FORMAT: MapFormat<Deletion> = {
+  shape: textMap(object<Deletion>({ offset: int64, isConfirmed: boolean })),
+  pack: (deletions) => deletions,
+  unpack: (deletions) => deletions,
+}
 
 export interface TopicDeletionsParts {
   readonly store: Store
@@ -53,14 +42,11 @@ export interface TopicDeletionsParts {
   readonly logger: Logger
 }
 
-export class TopicDeletions implements Capability, ReplicatedTable {
+export class TopicDeletions extends SavedMap<Deletion> implements Capability, ReplicatedTable {
   readonly kind = 'decisions'
   readonly name = 'topic-deletions'
-  readonly journal = new TableJournal()
   readonly tables: readonly Table[] = [this]
   readonly #parts: TopicDeletionsParts
-  readonly #file: ConfigFile<Map<string, Deletion>>
-  readonly #deletions: Map<string, Deletion>
   /** Topics whose queues are still here. */
   readonly #pending = new Set<string>()
   readonly #running = new Map<string, Promise<void>>()
@@ -71,21 +57,15 @@ export class TopicDeletions implements Capability, ReplicatedTable {
 
   /** @throws {ConfigFileError} `BROKER_TABLE_UNREADABLE` */
   constructor(parts: TopicDeletionsParts) {
+    const path = join(parts.store.layout.work, 'topic-deletions.json')
+    super({ path, format: FORMAT, logger: parts.logger })
     this.#parts = parts
-    this.#file = new ConfigFile({
-      path: join(parts.store.layout.work, 'topic-deletions.json'),
-      shape: DeletionTable,
-      content: () => this.#deletions,
-      isOptional: true,
-      logger: parts.logger,
-    })
-    this.#deletions = this.#file.load() ?? new Map()
-    for (const topic of this.#deletions.keys()) this.#review(topic)
+    for (const topic of this.byKey.keys()) this.#review(topic)
   }
 
   /** Messages stored before this physical offset belong to a deleted topic of that name. */
   offsetOf(topic: string): number {
-    return this.#deletions.get(topic)?.offset ?? 0
+    return this.byKey.get(topic)?.offset ?? 0
   }
 
   /** Whether a topic is deleted, and its queues are still here. */
@@ -97,7 +77,7 @@ export class TopicDeletions implements Capability, ReplicatedTable {
   get unfinished(): readonly string[] {
     const { writtenOffset } = this.#parts.store.log
     return [...this.#pending].filter((topic) => {
-      const { offset, isConfirmed } = this.#deletions.get(topic)!
+      const { offset, isConfirmed } = this.byKey.get(topic)!
       return !isConfirmed || offset > writtenOffset
     })
   }
@@ -127,19 +107,10 @@ export class TopicDeletions implements Capability, ReplicatedTable {
     if (this.#pending.size > 0) await sleep(RETRY_MS)
   }
 
-  snapshot(keys: TableKeys): Buffer {
-    return encodeBody(DeletionTable, entriesOf(this.#deletions, keys))
-  }
-
-  adopt(snapshot: Buffer, keys: TableKeys): void {
-    const adopted = decodeBody(DeletionTable, snapshot)
-    if (adopted.size + this.#deletions.size > 0) this.#file.noteChange()
-    replaceEntries(this.#deletions, adopted, keys)
+  override adopt(snapshot: Buffer, keys: TableKeys): void {
+    const adopted = this.decode(snapshot)
+    if (adopted.size + this.byKey.size > 0) this.replace(adopted, keys)
     for (const topic of [...this.#pending, ...adopted.keys()]) this.#review(topic)
-  }
-
-  save(): Promise<boolean> {
-    return this.#file.save()
   }
 
   onTopicChange(topic: string, isDeleted: boolean): void {
@@ -156,7 +127,7 @@ export class TopicDeletions implements Capability, ReplicatedTable {
     if (!isPolled) this.#missing.clear()
     for (const topic of isPolled ? this.#pending : []) {
       // This broker began it as the master, and its successor does not know of it.
-      const isAbandoned = !this.#deletions.get(topic)!.isConfirmed && !this.#running.has(topic)
+      const isAbandoned = !this.byKey.get(topic)!.isConfirmed && !this.#running.has(topic)
       if (isAbandoned) this.#set(topic, undefined)
     }
     for (const [topic, offset] of this.#missing) {
@@ -178,7 +149,7 @@ export class TopicDeletions implements Capability, ReplicatedTable {
     }
     this.#missing.clear()
     // This log may lack the end of the last master's, and new messages will take its place.
-    for (const [topic, deletion] of this.#deletions) {
+    for (const [topic, deletion] of this.byKey) {
       if (deletion.offset > writtenOffset) this.#set(topic, { ...deletion, offset: writtenOffset })
     }
     this.#resume()
@@ -188,7 +159,7 @@ export class TopicDeletions implements Capability, ReplicatedTable {
     this.#resume()
     if (this.#isSynced) return
     const { startOffset } = this.#parts.store.reads
-    for (const [topic, { offset }] of this.#deletions) {
+    for (const [topic, { offset }] of this.byKey) {
       if (offset <= startOffset && !this.isPending(topic)) this.#set(topic, undefined)
     }
   }
@@ -198,7 +169,7 @@ export class TopicDeletions implements Capability, ReplicatedTable {
     const { store, logger } = this.#parts
     if (store.log.refusal !== undefined || store.progress.pause !== undefined) return
     for (const topic of this.#pending) {
-      const { offset, isConfirmed } = this.#deletions.get(topic)!
+      const { offset, isConfirmed } = this.byKey.get(topic)!
       const isDue = this.#isMaster || (isConfirmed && offset <= store.log.writtenOffset)
       if (!isDue || this.#running.has(topic)) continue
       this.#start(topic).catch((error: unknown) => {
@@ -219,40 +190,34 @@ export class TopicDeletions implements Capability, ReplicatedTable {
 
   async #complete(topic: string, offsetAtConfirmation?: () => number): Promise<void> {
     const { store, durability } = this.#parts
-    for (let deletion = this.#deletions.get(topic); deletion && this.isPending(topic); ) {
+    for (let deletion = this.byKey.get(topic); deletion && this.isPending(topic); ) {
       if (deletion.isConfirmed) {
         assert(deletion.offset <= store.log.appendedOffset, 'a deletion lies within the log')
         await store.deleteTopic(topic, deletion.offset)
-        if (this.#deletions.get(topic) === deletion) this.#pending.delete(topic)
+        if (this.byKey.get(topic) === deletion) this.#pending.delete(topic)
       } else if (this.#isMaster || offsetAtConfirmation !== undefined) {
         assertDurable(await durability.whenDecided())
         const offset = Math.min(
           offsetAtConfirmation?.() ?? deletion.offset,
           store.log.appendedOffset,
         )
-        if (this.#deletions.get(topic) === deletion) this.#set(topic, { offset, isConfirmed: true })
+        if (this.byKey.get(topic) === deletion) this.#set(topic, { offset, isConfirmed: true })
       } else return
-      deletion = this.#deletions.get(topic)
+      deletion = this.byKey.get(topic)
       if (deletion?.isConfirmed === true && deletion.offset > store.log.appendedOffset) return
     }
   }
 
   #set(topic: string, deletion: Deletion | undefined): void {
-    if (deletion === undefined) {
-      this.#deletions.delete(topic)
-      this.#pending.delete(topic)
-    } else {
-      this.#deletions.set(topic, deletion)
-      this.#pending.add(topic)
-    }
-    this.#file.noteChange()
-    this.journal.note(topic)
+    if (deletion === undefined) this.#pending.delete(topic)
+    else this.#pending.add(topic)
+    this.setEntry(topic, deletion)
   }
 
   /** Finds out whether the store has yet to follow an entry that was loaded or adopted. */
   #review(topic: string): void {
     const { store } = this.#parts
-    const deletion = this.#deletions.get(topic)
+    const deletion = this.byKey.get(topic)
     const doneOffset = Math.max(store.deletions.untilOffsetOf(topic), store.reads.unitsOffset)
     const isPending = deletion && (!deletion.isConfirmed || deletion.offset > doneOffset)
     if (isPending === true) this.#pending.add(topic)
