@@ -98,7 +98,7 @@ export class Broker extends Lifecycle {
 
   /**
    * A broker that is demoted, or cuts its log, closes its store and opens another one.
-   * @deprecated Exposes the store's internals. It keeps working, but prefer a client or `AdminClient`.
+   * @deprecated Exposes the store's internals. It keeps working, but prefer a client.
    */
   get store(): BrokerStore {
     return this.#roles.instance.store

@@ -24,7 +24,7 @@ interface Module {
 
 /** `broker.store` and `LogStore.open`, with their comments. */
 const STORE_MEMBER =
-  /^( +)\/\*\*(?:(?!\*\/)[\s\S])*?@deprecated Exposes the store's internals[\s\S]*?\*\/\r?\n(?:.*\r?\n)*?\1\S.*;\r?\n/gm
+  /^( +)\/\*\*(?:(?!\*\/)[\s\S])*?@deprecated Exposes[\s\S]*?\*\/\r?\n(?:.*\r?\n)*?\1\S.*;\r?\n/gm
 
 /** `internals` are the declarations that only {@link STORE_MEMBER} leads to. */
 export function reachableDeclarations(paths: readonly string[]): {

@@ -75,7 +75,10 @@ export class LogStore extends BackgroundLifecycle {
   readonly #logger: LimitedLogger
   #positions!: Positions
 
-  /** @deprecated Exposes the store's internals. It keeps working, but prefer {@link openStore}. */
+  /**
+   * @ignore
+   * @deprecated Exposes the store's internals. It keeps working, but prefer {@link openStore}.
+   */
   static async open(store: ThreadedStore, { logger }: LogStoreOptions): Promise<LogStore> {
     const opened = new LogStore(store, logger ?? silentLogger)
     try {

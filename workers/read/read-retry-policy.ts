@@ -3,8 +3,8 @@
  *
  * - A transient failure (no descriptor, no mapping, a bad sector, a time-out) is counted and
  *   logged, and the read is repeated after a growing pause.
- * - After {@link RETRY_TIMEOUT_MS} its caller gets the error, so that no request waits for ever. Nothing
- *   is skipped: a client asks again, and so does the broker for its own deliveries.
+ * - After {@link RETRY_TIMEOUT_MS} its caller gets the error, so that no request waits for ever.
+ *   Nothing is skipped: a client asks again, and so does the broker for its own deliveries.
  * - Every other error, such as a corrupt record, ends the read at once.
  */
 

@@ -101,8 +101,8 @@ export interface LightSource {
 }
 
 /**
- * Reads that wait throw a {@link StoreError} as {@link ReadRetryPolicy} describes. A read that has to
- * be repeated never throws at once, but returns a promise.
+ * Reads that wait throw a {@link StoreError} as {@link ReadRetryPolicy} describes. A read that has
+ * to be repeated never throws at once, but returns a promise.
  */
 export class StoreReader {
   readonly leases = new Leases()

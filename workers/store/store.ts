@@ -8,8 +8,8 @@
  * - Every call and event runs on the event loop, which is the log's only writer.
  * - `reputOffset` and `flushedOffset` never exceed `log.writtenOffset`, and that never exceeds
  *   `log.appendedOffset`.
- * - An append is staged. It is written at the end of the tick (`onWritten`), or rolled back with all
- *   other staged ones (`onTakenBack`). Nothing may be acknowledged before it is written.
+ * - An append is staged. It is written at the end of the tick (`onWritten`), or rolled back with
+ *   all other staged ones (`onTakenBack`). Nothing may be acknowledged before it is written.
  * - A queue is a topic and a queue id. It may be a consume queue, a batch queue or a light queue,
  *   and its messages may be on the disk or in a tier: the members work for all of these.
  * - The first use of a queue creates it, and reads its end from the disk. So check a client's topic

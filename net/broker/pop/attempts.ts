@@ -3,8 +3,8 @@
  *
  * A push consumer prefetches up to a thousand messages. When it dies or hangs, it abandons all of
  * them, although it has tried only a few, and at most one is the cause. So that counts no attempt.
- * Instead, `PoisonMessageLimiter` spreads the messages that are abandoned again and again over smaller sets.
- * Only a message that was abandoned alone has failed.
+ * Instead, `PoisonMessageLimiter` spreads the messages that are abandoned again and again over
+ * smaller sets. Only a message that was abandoned alone has failed.
  */
 import { PropertyFinder } from '../../../engine/format/properties-codec.ts'
 import type { RecordView } from '../../../engine/format/record-decoder.ts'
