@@ -17,6 +17,7 @@ import {
 import type { FileRanges } from '../../workers/read/load-plan.ts'
 import type { LoadFiles } from '../../workers/read/loader.ts'
 import { type ReadResult, StoreReader } from '../../workers/read/store-reader.ts'
+import { UnitPage } from '../../workers/read/unit-pages.ts'
 import { Holds } from '../../workers/retention/holds.ts'
 import type { StoreListener, ThreadedStore } from '../../workers/store/threaded-store.ts'
 import { LogProgress } from '../../workers/threads/log-progress.ts'
@@ -113,8 +114,14 @@ export class DrivenStore {
     return this.stepped.store.tails.all()
   }
 
-  follow(tail: QueueTail): void {
-    if (!this.stepped.store.keepsBatches(tail.topic)) tail.follow()
+  followQueue(topic: string, queueId: number): QueueTail {
+    const tail = this.tail(topic, queueId)
+    if (!this.stepped.store.keepsBatches(topic)) tail.follow()
+    return tail
+  }
+
+  unitPage(topic: string, queueId: number): UnitPage {
+    return new UnitPage(this, () => this.queue(topic, queueId))
   }
 
   queue(topic: string, queueId: number): ReturnType<SteppedStore['store']['queue']> {
@@ -136,10 +143,6 @@ export class DrivenStore {
 
   readRecord(physicalOffset: number): Promise<Buffer | undefined> {
     return this.reads.copyRecord(physicalOffset)
-  }
-
-  minQueueOffset(topic: string, queueId: number): number {
-    return this.queue(topic, queueId).minQueueOffset(this.reads.startOffset)
   }
 
   maxQueueOffset(topic: string, queueId: number): number {
