@@ -138,6 +138,12 @@ export class InterleavedStore {
     return false
   }
 
+  followQueue(topic: string, queueId: number): QueueTail {
+    const tail = this.tail(topic, queueId)
+    tail.follow()
+    return tail
+  }
+
   tail(topic: string, queueId: number): QueueTail {
     this.#words.between()
     return this.#shared.stepped.store.tails.tail(topic, queueId)
@@ -161,10 +167,6 @@ export class InterleavedStore {
         this.warming.push(() => resolve(readNow(topic, queueId, request)))
       })
     }
-  }
-
-  minQueueOffset(): number {
-    return 0
   }
 
   maxQueueOffset(topic: string, queueId: number): number {
