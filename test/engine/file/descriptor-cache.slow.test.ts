@@ -2,12 +2,12 @@ import { once } from 'node:events'
 import { Worker } from 'node:worker_threads'
 import { expect, test } from 'vitest'
 
-const urlOf = (name: string) => new URL(`../../../engine/file/${name}.js`, import.meta.url).href
+const urlOf = (path: string) => new URL(`${path}.js`, import.meta.url).href
 
 /** A heap of 16 MiB is too small if each use leaves 8 bytes behind. */
 const USES = `(async () => {
-  const { DescriptorCache } = await import('${urlOf('descriptor-cache')}')
-  const { MemoryDisk } = await import('${urlOf('memory-file-system')}')
+  const { DescriptorCache } = await import('${urlOf('../../../engine/file/descriptor-cache')}')
+  const { MemoryDisk } = await import('${urlOf('../../helpers/memory-disk/memory-disk')}')
   const disk = new MemoryDisk()
   const paths = ['/a', '/b', '/c']
   for (const path of paths) disk.close(disk.open(path, 'create'))
