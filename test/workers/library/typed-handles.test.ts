@@ -92,7 +92,9 @@ test('one key may be a text, and the results of a query have their keys and tag'
     { keys: ['order-1'], tags: 'paid' },
     { keys: ['order-1'], tags: undefined },
   ]
-  expect(await store.query('T', 'order-1')).toMatchObject(expected)
+  const found = await store.query('T', 'order-1')
+  expect(found).toMatchObject(expected)
+  expect(JSON.parse(JSON.stringify(found[0])).properties).toEqual({ KEYS: 'order-1', TAGS: 'paid' })
   await expect(store.append({ topic: 'T', body: '', keys: 'a b' })).rejects.toThrow('has a space')
 })
 
