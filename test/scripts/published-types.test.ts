@@ -30,9 +30,12 @@ test('no declaration has the mark twice', () => {
   expect(declarations).not.toMatch(/@deprecated.*\n *\/\*\* @deprecated/)
 })
 
-test.each(['Producer', 'LogStore', 'TopicAdmin', 'Lifecycle', 'StoreError'])(
-  '%s is not',
-  (name) => {
-    expect(linesOf(name).filter((line) => line.includes('@deprecated'))).toEqual([])
-  },
-)
+test.each(['Producer', 'TopicAdmin', 'Lifecycle', 'StoreError'])('%s is not', (name) => {
+  expect(linesOf(name).filter((line) => line.includes('@deprecated'))).toEqual([])
+})
+
+test('of LogStore, only open is deprecated', () => {
+  const lines = linesOf('LogStore')
+  const marked = lines.flatMap((line, at) => (line.includes('@deprecated') ? [lines[at + 2]] : []))
+  expect(marked).toEqual([expect.stringContaining('static open(')])
+})
