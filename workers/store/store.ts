@@ -5,17 +5,20 @@
  *     physical offsets:   start ─────── reput ──── written ──── appended
  *                                  flushed ─────────┘
  *
+ * _Reput_ builds queues and index from the log, in another thread. A _tail_ is the end of a queue.
+ *
  * - Every call and event runs on the event loop, which is the log's only writer.
- * - `reputOffset` and `flushedOffset` never exceed `log.writtenOffset`, and that never exceeds
- *   `log.appendedOffset`.
- * - An append is staged. It is written at the end of the tick (`onWritten`), or rolled back with
- *   all other staged ones (`onTakenBack`). Nothing may be acknowledged before it is written.
- * - A queue is a topic and a queue id. It may be a consume queue, a batch queue or a light queue,
- *   and its messages may be on the disk or in a tier: the members work for all of these.
+ * - `reputOffset` and `flushedOffset` never exceed `log.writtenOffset`, except while replication
+ *   truncates the log. That never exceeds `log.appendedOffset`.
+ * - An append is staged. It is written when the tick ends, or the buffer or segment is full
+ *   (`onWritten`). If that fails, all staged ones are rolled back (`onTakenBack`). Nothing may be
+ *   acknowledged before it is written.
+ * - A queue is a topic and a queue id. Reads and ranges work alike for consume queues, batch queues
+ *   and light queues, and for messages on the disk and in a tier.
  * - The first use of a queue creates it, and reads its end from the disk. So check a client's topic
  *   and queue id first. The first `usedQueueIds` of a topic does that for all its queues.
- * - After that, only members that end in `Sync` can block the event loop on a read. The others
- *   return their result at once if it is in memory, and otherwise a promise.
+ * - After that, members that block the event loop on a read end in `Sync`. The others leave the
+ *   disk to the loader, unless the system cannot tell what is in memory (`../read/README.md`).
  */
 import type { StoreError } from '../../engine/base/errors.ts'
 import type { TimeHistogram } from '../../engine/base/time-histogram.ts'
@@ -48,7 +51,7 @@ export interface Store extends Appending, Reading, QueueRanges, Progress, Retent
 
 interface Appending {
   readonly log: Log
-  /** The end of a queue, to append to. It stays valid until the topic is deleted. */
+  /** The end of a consume queue or batch queue. It stays valid until the topic is deleted. */
   tail(topic: string, queueId: number): QueueTail
   /** Stages a message. After `APPENDED`, the `last…` fields of {@link log} describe its record. */
   append(source: RecordSource, tail: QueueTail): AppendOutcome
