@@ -21,6 +21,7 @@ import { deadLetterTopicOf } from '../../protocol/system-topics.ts'
 import { createResponse, type RemotingCommand } from '../../remoting/remoting-command.ts'
 import { BrokerError } from '../base/broker-error.ts'
 import type { Capability } from '../base/capability.ts'
+import { whenCaughtUp } from '../base/reput-wait.ts'
 import { ExpressionFilters } from '../filter/expression-filters.ts'
 import type { PopQueue } from '../pop/pop-queue.ts'
 import type { PopService } from '../pop/pop-service.ts'
@@ -44,6 +45,7 @@ export function skipRoutes(parts: SkipParts): Capability {
 async function skipMessage(parts: SkipParts, request: RemotingCommand): Promise<RemotingCommand> {
   const asked = decodeHeader(SkipMessageRequestHeader, request.extFields)
   checkGroup(parts, asked)
+  await whenCaughtUp(parts.store)
   const { offset, record } = await nextMessage(parts, asked)
   if (asked.offset !== undefined && asked.offset !== offset) {
     const next = `the next message of ${placeOf(asked)} is at offset ${offset}, not ${asked.offset}`

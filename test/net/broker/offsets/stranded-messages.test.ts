@@ -1,7 +1,7 @@
 /** Goal: messages in queues beyond `readQueueNums` count, but only for groups that miss them. */
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { numbered, PopBroker, Subscription } from '../pop/pop-broker.ts'
 import { commit } from '../retention/losses.ts'
@@ -67,6 +67,22 @@ test('one of them can be skipped', async () => {
   const { group, topic } = reader
   await reader.demand(RequestCode.SKIP_MESSAGE, { group, topic, queueId: 3 })
   expect(await lagOf(reader)).toBe(4)
+})
+
+test('a skip waits for the queue to be built', async () => {
+  await using running = await PopBroker.start()
+  const reader = await behind(running)
+  const { building, log, progress } = running.broker.store
+  await progress.whenBuilt(log.writtenOffset)
+  building.limit(log.writtenOffset)
+  await reader.send(numbered(1), { queueId: 2 })
+  const waits = vi.spyOn(progress, 'whenBuilt')
+  const { group, topic } = reader
+  const asked = { group, topic, queueId: 2, offset: 0, isDryRun: 'true' }
+  const skipped = reader.demand(RequestCode.SKIP_MESSAGE, asked)
+  await Promise.race([skipped, vi.waitUntil(() => waits.mock.calls.length > 0, { interval: 1 })])
+  building.limit(log.writtenOffset)
+  expect(JSON.parse((await skipped).body.toString())).toMatchObject({ offset: 0 })
 })
 
 test('a drained queue leaves no trace, also for a group that begins later', async () => {
