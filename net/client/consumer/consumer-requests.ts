@@ -19,12 +19,9 @@ import { ResponseCode } from '../../protocol/response-code.ts'
 import type { Connection } from '../../remoting/connection.ts'
 import { createResponse, type RemotingCommand } from '../../remoting/remoting-command.ts'
 import type { RequestHandler } from '../../remoting/request-routes.ts'
-import {
-  type ConsumerProfile,
-  type ConsumerState,
-  describeProcess,
-  runningInfoOf,
-} from './running-info.ts'
+import type { ListenerCall } from './listener-calls.ts'
+import { type ConsumerProfile, type ConsumerState, runningInfoOf } from './running-info.ts'
+import { threadDumpOf } from './thread-dump.ts'
 
 /** The consumer that gets the requests. */
 export interface RequestedConsumer extends ConsumerState {
@@ -44,6 +41,8 @@ export interface ConsumerRequestsOptions extends ConsumerProfile {
     record: Buffer,
     brokerName: string,
   ) => Promise<ConsumeMessageDirectlyResult | undefined>
+  /** @internal The calls of the listener in progress, for a consumer that has one. */
+  readonly listenerCalls?: () => readonly ListenerCall[]
 }
 
 /** Handles the requests that servers send to consumers. RocketMQ: `ClientRemotingProcessor`. */
@@ -116,7 +115,7 @@ export class ConsumerRequests {
     const { consumerGroup, jstackEnable } = header
     if (consumerGroup !== this.#group) return unknownGroup(request, consumerGroup)
     const info = runningInfoOf(this.#consumer, this.#options, this.#startedAtMs)
-    const jstack = jstackEnable === true ? describeProcess() : undefined
+    const jstack = jstackEnable === true ? threadDumpOf(this.#options.listenerCalls?.()) : undefined
     const body = encodeBody(ConsumerRunningInfo, { ...info, jstack })
     return createResponse(request, ResponseCode.SUCCESS, { body })
   }

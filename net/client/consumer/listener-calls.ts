@@ -67,7 +67,9 @@ export class ListenerCalls {
   readonly #log: LimitedLogger
   /** The context of the consumer's start. */
   readonly #scope = new AsyncScope()
-  #count = 0
+  /** The calls in progress. A call keeps its slot, which costs less than an entry of a set. */
+  readonly #slots: (ListenerCall | undefined)[] = []
+  readonly #freeSlots: number[] = []
   readonly #waiters = new Set<Waiter>()
 
   constructor(options: ListenerCallsOptions) {
@@ -80,17 +82,22 @@ export class ListenerCalls {
 
   /** Number of calls in progress. */
   get count(): number {
-    return this.#count
+    return this.#slots.length - this.#freeSlots.length
+  }
+
+  /** The calls in progress, including those that have exceeded `consumeTimeoutMs`. */
+  get inProgress(): ListenerCall[] {
+    return this.#slots.filter((call) => call !== undefined)
   }
 
   /** Whether the caller is the listener itself, which awaits this call. */
   isCalling(): boolean {
-    return this.#count > 0 && isCalledFrom(this.#run.name)
+    return this.count > 0 && isCalledFrom(this.#run.name)
   }
 
   /** Resolves when no more than `count` calls are in progress. */
   atMost(count: number): Promise<void> {
-    if (this.#count <= count) return Promise.resolve()
+    if (this.count <= count) return Promise.resolve()
     return new Promise((resolve) => this.#waiters.add({ count, resolve }))
   }
 
@@ -137,7 +144,8 @@ export class ListenerCalls {
   readonly #run = async (call: ListenerCall, hooked: HookedCall | undefined): Promise<void> => {
     const received = this.#received(call.messages)
     let outcome: ListenerOutcome
-    this.#count += 1
+    const slot = this.#freeSlots.pop() ?? this.#slots.length
+    this.#slots[slot] = call
     try {
       const result: unknown = CONSUME_CHANNEL.hasSubscribers
         ? this.#traced(received, call.context)
@@ -146,7 +154,8 @@ export class ListenerCalls {
     } catch (error) {
       outcome = { kind: 'failed', error }
     }
-    this.#count -= 1
+    this.#slots[slot] = undefined
+    this.#freeSlots.push(slot)
     this.#end(call, hooked, outcome)
   }
 
@@ -184,7 +193,7 @@ export class ListenerCalls {
 
   #wakeWaiters(): void {
     for (const waiter of this.#waiters) {
-      if (this.#count > waiter.count) continue
+      if (this.count > waiter.count) continue
       this.#waiters.delete(waiter)
       waiter.resolve()
     }

@@ -89,6 +89,7 @@ export class PushConsumer extends BackgroundLifecycle {
         properties: pushPropertiesOf(config),
         consumeDirectly: (record, brokerName) =>
           consumeDirectly(this.#calls, { record, brokerName, isOrderly: this.#isOrderly }),
+        listenerCalls: () => this.#calls.inProgress,
         order: this.#orderOptions(),
         pop: this.#popOptions(),
       }),

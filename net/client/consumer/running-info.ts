@@ -1,6 +1,5 @@
 /** Describes a running consumer for administrators. RocketMQ: `ConsumerRunningInfo`. */
 
-import process from 'node:process'
 import { MIB } from '../../../engine/base/units.ts'
 import type { ConsumerRunningInfo, ProcessQueueInfo } from '../../protocol/consumer-running-info.ts'
 import type { SubscriptionData } from '../../protocol/heartbeat.ts'
@@ -60,16 +59,6 @@ export function runningInfoOf(
 export function isPausedIn({ properties }: ConsumerRunningInfo, queue: MessageQueue): boolean {
   const keys = properties.get(PAUSED)?.split(',') ?? []
   return [ALL_TOPICS, queue.topic, queueKey(queue)].some((key) => keys.includes(key))
-}
-
-/** Lists the resources that this process waits for, in place of the stacks of Java's threads. */
-export function describeProcess(): string {
-  const counts = new Map<string, number>()
-  for (const name of process.getActiveResourcesInfo()) {
-    counts.set(name, (counts.get(name) ?? 0) + 1)
-  }
-  const resources = [...counts].map(([name, count]) => `${name} ${count}`)
-  return `Node.js ${process.version}, waits for: ${resources.join(', ')}\n`
 }
 
 function queueInfoOf(

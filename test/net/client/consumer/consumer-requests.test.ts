@@ -169,6 +169,51 @@ test('the running info has the options, queues and statistics of the consumer', 
   expect((await runningInfo('true')).jstack).toContain(process.version)
 })
 
+test('a thread dump has the calls in progress, the oldest first', async () => {
+  const [slow, stuck] = [deferred<'success'>(), deferred<'success'>()]
+  const results = { slow: slow.promise, stuck: stuck.promise, quick: 'success' } as const
+  const ids: string[] = []
+  await place.start({
+    onMessage: async ([message]) => {
+      ids.push(message!.messageId)
+      return results[String(message!.body) as keyof typeof results]
+    },
+  })
+  const dump = async () => (await runningInfo('true')).jstack
+  const callOf = (offset: number) =>
+    `\n\nfor [\\d.]+ s: T, queue 0 on broker-a\n  offset ${offset}, id ${ids[offset]}, attempt 1`
+  place.append('slow', 'stuck')
+  await expect.poll(() => ids).toHaveLength(2)
+  slow.resolve('success')
+  await expect.poll(dump).toContain('in progress: 1')
+  // The newer call takes the slot of the first one.
+  place.append('stuck', 'quick')
+  await expect.poll(() => ids).toHaveLength(4)
+  expect(await dump()).toMatch(new RegExp(`in progress: 2${callOf(1)}${callOf(2)}\n\nNode.js`))
+  stuck.resolve('success')
+  await expect.poll(dump).toContain('in progress: 0\n\nNode.js')
+})
+
+test('a thread dump is bounded, and has the calls that have timed out', async () => {
+  const stuck = deferred<'success'>()
+  place.append(...Array.from({ length: 60 * 5 }, () => 'body'))
+  await place.start({
+    consumeConcurrency: 30,
+    consumeTimeoutMs: 1,
+    batchSizeMax: 5,
+    pullCountMax: 30,
+    onMessage: () => stuck.promise,
+  })
+  const dump = async () => (await runningInfo('true')).jstack
+  await expect.poll(dump, { timeout: 10_000 }).toMatch(/\d+, of which these are the oldest/)
+  const text = (await dump())!
+  stuck.resolve('success')
+  expect(text.match(/^for /gm)).toHaveLength(50)
+  expect(text.match(/^ {2}offset /gm)).toHaveLength(150)
+  expect(text).toContain('\n  and 2 more\n')
+  expect(text).not.toContain('body')
+})
+
 test('the running info of an orderly consumer has its locks', async () => {
   await place.start({ consumeMode: 'orderly' })
   const info = await runningInfo()
@@ -190,8 +235,9 @@ test('a lite pull consumer has a running info too', async () => {
   await expect
     .poll(async () => (await runningInfo()).mqTable.map(([, each]) => each.cachedMsgCount))
     .toEqual(expect.arrayContaining([0, 1]))
-  const { properties } = await runningInfo()
+  const { jstack, properties } = await runningInfo('true')
   expect(properties.get('PROP_CONSUME_TYPE')).toBe('CONSUME_ACTIVELY')
+  expect(jstack).toContain('has no listener')
 })
 
 const OUTCOMES: readonly [string, PushConsumerOptions['onMessage'], object][] = [
