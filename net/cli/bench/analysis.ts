@@ -1,4 +1,5 @@
 /** Explains a run: what limited each load, and what makes its figures less trustworthy. */
+import { SECOND_MS, US_PER_MS } from '../../../engine/base/units.ts'
 import type { Usage } from './host/usage-meter.ts'
 import { formatValue } from './page/chart.ts'
 import type { Measurement, RunResults, Scenario } from './results.ts'
@@ -8,6 +9,7 @@ import { medianOf, spreadOf, spreadPercent, sumOf } from './statistics.ts'
 export interface Bottleneck {
   readonly title: string
   readonly text: string
+  readonly remedy: string
   /** Whether a faster load generator, or one on another host, would measure more. */
   readonly isGenerator: boolean
 }
@@ -17,7 +19,7 @@ export interface LimitShare {
   readonly limit: string
   readonly host: string
   readonly reached: string
-  /** From 0 to about 1; undefined where no scenario applies. */
+  /** The rate that was reached, divided by the host's; undefined where no scenario applies. */
   readonly share: number | undefined
 }
 
@@ -38,6 +40,23 @@ const SPREAD_PERCENT_MAX = 20
 /** So many messages can be on their way at the end of a round without being a backlog. */
 const EDGE_COUNT = 8
 
+/** By the resource that has limited a load. */
+const REMEDIES = {
+  latency: 'Keep several sends in flight, or send batches.',
+  generator: 'Run the load generator on another host, or with more --generators if cores are idle.',
+  networkThread: 'Raise networkThreads (--network-threads).',
+  brokerThread:
+    'With idle cores, use network threads for many clients, then shards. Or add brokers.',
+  libraryThread: 'Append in batches, or divide the data among stores in several processes.',
+  otherPrograms: 'Stop the other programs, or use a host without them.',
+  cores: 'Use a host with more cores, or add brokers on other hosts.',
+  diskWrites: 'Use a disk with more bandwidth, or add brokers on other disks.',
+  diskReads: 'Use a disk with more IOPS or lower latency, or more memory for the page cache.',
+  flushes: 'Use a disk with a faster fdatasync, or keep more sends in flight to share each flush.',
+  unknown: "Check the CPU, disk and network of the broker's host, or run there with --pid.",
+  concurrency: 'Keep more requests in flight, from more clients.',
+} as const
+
 /** The bottleneck of each closed loop, and of the open loops that were too fast. */
 export function bottlenecksOf(results: Analysed): Bottleneck[] {
   const loads: Load[] = results.scenarios.filter(({ kind, rounds }) => {
@@ -56,69 +75,85 @@ export function bottlenecksOf(results: Analysed): Bottleneck[] {
   return loads.map((load) => ({ title: load.title, ...bottleneckOf(load, results) }))
 }
 
-function bottleneckOf(load: Load, { host, limits, target }: Analysed): Omit<Bottleneck, 'title'> {
+function bottleneckOf(load: Load, results: Analysed): Omit<Bottleneck, 'title'> {
+  const [resource, text] = limitOf(load, results)
+  return { text, remedy: REMEDIES[resource], isGenerator: resource === 'generator' }
+}
+
+function limitOf(
+  load: Load,
+  { host, limits, target }: Analysed,
+): readonly [resource: keyof typeof REMEDIES, text: string] {
   const median = (read: (usage: Usage) => number | undefined): number =>
     medianOf(load.rounds.map(({ usage }) => read(usage) ?? 0))
-  const found = (text: string, isGenerator = false) => ({ text, isGenerator })
   if (load.kind === 'serial') {
-    return found(
-      `Latency: each send waits for a round trip${load.isSynced ? ' and fdatasync' : ''}.`,
-    )
+    const flush = load.isSynced ? ' and fdatasync' : ''
+    return ['latency', `Latency: each send waits for a round trip${flush}.`]
   }
   const generatorThread = median((usage) => usage.generator.busiestThreadCores)
   if (generatorThread >= THREAD_SHARE) {
-    return found(`The load generator: a thread used ${percent(generatorThread)} of a core.`, true)
+    return ['generator', `The load generator: a thread used ${percent(generatorThread)} of a core.`]
   }
   const generator = median((usage) => usage.generator.cores)
   const brokerThread = median((usage) => usage.broker?.busiestThreadCores)
-  const server = load.id === 'library' ? 'the process' : 'the broker'
+  const isLibrary = load.id === 'library'
+  const server = isLibrary ? 'the process' : 'the broker'
   const networkThread = median((usage) => Math.max(0, ...(usage.broker?.networkCores ?? [])))
   if (networkThread >= THREAD_SHARE) {
-    return found(`CPU: a network thread used ${percent(networkThread)} of a core (networkThreads).`)
+    return ['networkThread', `CPU: a network thread used ${percent(networkThread)} of a core.`]
   }
   if (brokerThread >= THREAD_SHARE) {
-    return found(`CPU: a thread of ${server} used ${percent(brokerThread)} of a core.`)
+    const text = `CPU: a thread of ${server} used ${percent(brokerThread)} of a core.`
+    return [isLibrary ? 'libraryThread' : 'brokerThread', text]
   }
   const broker = median((usage) => usage.broker?.cores)
   const others = median((usage) => usage.otherCores)
   const busy = broker + generator + others
   const available = median((usage) => usage.availableCores ?? host.cores)
-  const share = `${Math.min(busy, available).toFixed(1)} of ${available} cores were busy`
+  const cores = `${Math.min(busy, available).toFixed(1)} of ${available} cores were busy`
   if (busy >= HOST_SHARE * available) {
     const parts = Object.entries({ [server]: broker, 'the load generator': generator, others })
-      .filter(([, cores]) => cores >= 0.05)
-      .map(([name, cores]) => `${name} ${cores.toFixed(1)}`)
-    return found(`CPU: ${share} (${parts.join(', ')}).`, generator >= GENERATOR_SHARE * available)
+      .filter(([, used]) => used >= 0.05)
+      .map(([name, used]) => `${name} ${used.toFixed(1)}`)
+    const text = `CPU: ${cores} (${parts.join(', ')}).`
+    if (generator >= GENERATOR_SHARE * available) return ['generator', text]
+    // A broker whose processes are unknown is among the others.
+    return [broker > 0 && others > broker ? 'otherPrograms' : 'cores', text]
   }
   const written = median((usage) => usage.diskBytesPerSecond)
   if (limits !== undefined && written >= DISK_SHARE * limits.writeBytesPerSecond) {
     const part = percent(written / limits.writeBytesPerSecond)
-    return found(`The disk: it wrote ${formatValue('bytes', written)}/s, ${part} of its limit.`)
+    const text = `The disk: it wrote ${formatValue('bytes', written)}/s, ${part} of its limit.`
+    return ['diskWrites', text]
   }
   if (target?.isLocal === false || load.rounds.every(({ usage }) => usage.broker === undefined)) {
-    return found('The broker or the network: the load generator was not saturated.')
+    return ['unknown', 'The broker or the network: the load generator was not saturated.']
   }
-  const wait = load.isSynced ? 'fdatasync' : 'each other'
-  return found(`Waiting: no resource was saturated (${share}), so threads waited for ${wait}.`)
+  const waiting = `Waiting: no resource was saturated (${cores}), so threads waited for`
+  if (load.rounds[0]?.diskReads !== undefined) return ['diskReads', `${waiting} the disk's reads.`]
+  if (load.isSynced) return ['flushes', `${waiting} fdatasync.`]
+  return ['concurrency', `${waiting} each other.`]
 }
 
+/** Times are given as rates, too, so that each share is the broker's rate divided by the host's. */
 export function limitSharesOf({ limits, scenarios }: Analysed): LimitShare[] {
   if (limits === undefined) return []
   const rounds = scenarios.flatMap((scenario) => scenario.rounds)
   const logRate = Math.max(0, ...rounds.map((round) => round.logBytesPerSecond ?? 0))
+  const rateOf = (us: number): string =>
+    `${formatValue('rate', (SECOND_MS * US_PER_MS) / us)}/s (${formatValue('us', us)})`
   const ofSerial = (limit: string, hostUs: number, isSynced: boolean): LimitShare => {
     const serial = scenarios.find((one) => one.kind === 'serial' && one.isSynced === isSynced)
-    const host = formatValue('us', hostUs)
+    const host = rateOf(hostUs)
     if (serial === undefined) return { limit, host, reached: '', share: undefined }
     const p50Us = medianOf(serial.rounds.map(({ latency }) => latency?.p50Us ?? 0))
-    const reached = `${formatValue('us', p50Us)} (p50 of ${serial.title})`
-    return { limit, host, reached, share: hostUs / p50Us }
+    return { limit, host, reached: rateOf(p50Us), share: hostUs / p50Us }
   }
   return [
     {
       limit: 'sequential write',
       host: `${formatValue('bytes', limits.writeBytesPerSecond)}/s`,
-      reached: logRate === 0 ? '' : `${formatValue('bytes', logRate)}/s (commit log)`,
+      reached: logRate === 0 ? '' : `${formatValue('bytes', logRate)}/s`,
       share: logRate === 0 ? undefined : logRate / limits.writeBytesPerSecond,
     },
     ofSerial('loopback round trip', limits.roundTripUs, false),
@@ -132,8 +167,7 @@ export function warningsOf(results: Analysed): string[] {
   const limited = bottlenecksOf(results).filter(({ isGenerator }) => isGenerator)
   if (limited.length > 0) {
     const titles = limited.map(({ title }) => `"${title}"`).join(', ')
-    const advice = 'Run it on another host, or with more --generators if cores are idle.'
-    warnings.push(`The load generator limited ${titles}. ${advice}`)
+    warnings.push(`The load generator limited ${titles}: the broker may be faster.`)
   }
   warnings.push(...noiseWarnings(results))
   for (const { title, kind, rounds } of scenarios) {

@@ -17,7 +17,7 @@ export interface Series {
   readonly label: string
   /** In ascending order of `x`. */
   readonly points: readonly Point[]
-  /** Index in {@link COLORS}. */
+  /** Index for {@link colorOf}. */
   readonly color: number
   /** @default false */
   readonly isDashed?: boolean
@@ -43,11 +43,12 @@ export interface Scale {
   readonly ticks: readonly number[]
 }
 
-export const COLORS = {
-  light: ['#0b69d4', '#c8610f', '#1a7f4b', '#8250df', '#bf3989', '#63666b'],
-  dark: ['#58a6ff', '#f0a35e', '#56d48a', '#bc8cff', '#f778ba', '#989a9f'],
+const COLORS = {
+  light: ['#0b69d4', '#c8610f', '#1a7f4b', '#8250df', '#bf3989', '#63666b', '#0598a8', '#9a8700'],
+  dark: ['#58a6ff', '#f0a35e', '#56d48a', '#bc8cff', '#f778ba', '#989a9f', '#4fe0ee', '#e8e05a'],
 } as const
-
+/** Hues that are this far apart never repeat. */
+const GOLDEN_ANGLE = 137.508
 const TICK_COUNT = 6
 const MIB = 2 ** 20
 const STEPS: Readonly<Record<Exclude<Unit, 'nines'>, readonly (readonly [number, string])[]>> = {
@@ -70,6 +71,12 @@ const STEPS: Readonly<Record<Exclude<Unit, 'nines'>, readonly (readonly [number,
   ],
   cores: [[1, '']],
   seconds: [[1, ' s']],
+}
+
+/** Each index has a colour of its own: lists of shards and threads add any number of curves. */
+export function colorOf(index: number, theme: keyof typeof COLORS): string {
+  const hue = Math.round(((index - COLORS[theme].length) * GOLDEN_ANGLE) % 360)
+  return COLORS[theme][index] ?? `hsl(${hue}, 90%, ${theme === 'light' ? 25 : 85}%)`
 }
 
 /** Three significant digits and the unit, as `1.25 ms`. A rate has only its prefix, as `125 k`. */

@@ -1,6 +1,6 @@
 /** The script of a report: draws the chart in the attribute `data-chart` of each element. */
 import uPlot from 'uplot'
-import { type Chart, COLORS, formatValue, scaleOf } from './chart.ts'
+import { type Chart, colorOf, formatValue, scaleOf } from './chart.ts'
 
 const HEIGHT = { tall: 340, flat: 210 }
 const FONT_PX = 12
@@ -24,7 +24,6 @@ function draw(element: HTMLElement, chart: Chart): uPlot {
   const [faint, line, shade] = ['--faint', '--line', '--shade'].map((name) => {
     return style.getPropertyValue(name)
   }) as [string, string, string]
-  const palette = DARK.matches ? COLORS.dark : COLORS.light
   const font = `${FONT_PX}px ${style.fontFamily}`
   const axisOf = (name: 'x' | 'y'): uPlot.Axis => ({
     stroke: faint,
@@ -54,7 +53,7 @@ function draw(element: HTMLElement, chart: Chart): uPlot {
     series: [
       { label: chart.x.label, value: valueOf('x') },
       ...chart.series.map(({ label, color, isDashed, hasMarkers = false }): uPlot.Series => {
-        const stroke = palette[color % palette.length]!
+        const stroke = colorOf(color, DARK.matches ? 'dark' : 'light')
         const points = { show: hasMarkers, size: isTimeline ? 3 : 6, fill: stroke }
         return {
           label,

@@ -1,14 +1,12 @@
 /** Draws a chart as SVG, for pages without JavaScript. It suits light and dark backgrounds. */
-import { type Chart, COLORS, formatValue, type Series, scaleOf } from '../page/chart.ts'
+import { type Chart, colorOf, formatValue, type Series, scaleOf } from '../page/chart.ts'
 
 const WIDTH = 760
 const HEIGHT = 360
 const PLOT = { left: 64, right: WIDTH - 32, top: 48, bottom: HEIGHT - 48 }
-const LEGEND = { y: 16, lineWidth: 24, gap: 24, characterWidth: 6.5 }
+const LEGEND = { y: 16, rowHeight: 18, lineWidth: 24, gap: 24, characterWidth: 6.5 }
 const ENTITIES = { '&': '&amp;', '<': '&lt;', '>': '&gt;', "'": '&#39;' }
 
-const colorRules = (palette: readonly string[]): string =>
-  palette.map((color, index) => `.chart .c${index} { color: ${color}; }`).join(' ')
 const STYLE = `
 .chart { color: #63666b; font: 12px system-ui, sans-serif; }
 .chart text, .chart circle { fill: currentColor; }
@@ -16,8 +14,7 @@ const STYLE = `
 .chart .grid { opacity: 0.25; }
 .chart .line { stroke-width: 2; stroke-linejoin: round; }
 .chart .dashed { stroke-width: 1.5; stroke-dasharray: 6 4; }
-${colorRules(COLORS.light)}
-@media (prefers-color-scheme: dark) { .chart { color: #989a9f; } ${colorRules(COLORS.dark)} }
+@media (prefers-color-scheme: dark) { .chart { color: #989a9f; } }
 `
 
 /** The position of a value on an axis. */
@@ -28,11 +25,14 @@ export function chartSvg(chart: Chart): string {
   const x = placeOn(chart, 'x', left, right)
   const y = placeOn(chart, 'y', bottom, top)
   const { limit } = chart
-  const size = `width="${WIDTH}" height="${HEIGHT}" viewBox="0 0 ${WIDTH} ${HEIGHT}"`
+  const legend = legendOf(chart.series)
+  const height = HEIGHT + legend.addedHeight
+  const box = `0 ${-legend.addedHeight} ${WIDTH} ${height}`
+  const size = `width="${WIDTH}" height="${height}" viewBox="${box}"`
   return [
     `<svg xmlns="http://www.w3.org/2000/svg" class="chart" ${size} role="img">`,
     `<title>${escaped(chart.title)}</title>`,
-    `<style>${STYLE}</style>`,
+    `<style>${STYLE}${colorRules(chart.series)}</style>`,
     ...scaleOf(chart, 'x').ticks.flatMap((tick) => [
       `<path class="grid" d="M${x(tick)} ${top}V${bottom}"/>`,
       text(x(tick), bottom + 18, formatValue(chart.x.unit, tick), 'middle'),
@@ -50,7 +50,7 @@ export function chartSvg(chart: Chart): string {
           text(right - 4, y(limit.y) - 6, limit.label, 'end'),
         ]),
     ...chart.series.map((series) => seriesSvg(series, x, y)),
-    ...legendSvg(chart.series),
+    ...legend.entries,
     '</svg>\n',
   ].join('\n')
 }
@@ -84,20 +84,31 @@ function seriesSvg(series: Series, x: Place, y: Place): string {
   return lineSvg(series, steps.join(''), markers.join(''))
 }
 
-function legendSvg(all: readonly Series[]): string[] {
-  const { y, lineWidth, gap, characterWidth } = LEGEND
-  let x = PLOT.left
-  return all.map((series) => {
+function colorRules(all: readonly Series[]): string {
+  const indexes = [...new Set(all.map(({ color }) => color))]
+  const rulesOf = (theme: 'light' | 'dark'): string =>
+    indexes.map((index) => `.chart .c${index} { color: ${colorOf(index, theme)}; }`).join(' ')
+  return `${rulesOf('light')}\n@media (prefers-color-scheme: dark) { ${rulesOf('dark')} }\n`
+}
+
+/** Entries that do not fit into a row begin a new one above it. */
+function legendOf(all: readonly Series[]): { entries: string[]; addedHeight: number } {
+  const { rowHeight, lineWidth, gap, characterWidth } = LEGEND
+  let [x, y] = [PLOT.left, LEGEND.y]
+  const entries = all.map((series) => {
+    const width = lineWidth + gap + Math.round(series.label.length * characterWidth)
+    if (x > PLOT.left && x + width > WIDTH) [x, y] = [PLOT.left, y - rowHeight]
     const label = text(x + lineWidth + 6, y + 4, series.label, 'start')
     const entry = lineSvg(series, `M${x} ${y}h${lineWidth}`, label)
-    x += lineWidth + gap + Math.round(series.label.length * characterWidth)
+    x += width
     return entry
   })
+  return { entries, addedHeight: LEGEND.y - y }
 }
 
 function lineSvg({ color, isDashed }: Series, steps: string, more: string): string {
   const line = `<path class="line${isDashed === true ? ' dashed' : ''}" d="${steps}"/>`
-  return `<g class="c${color % COLORS.light.length}">${line}${more}</g>`
+  return `<g class="c${color}">${line}${more}</g>`
 }
 
 function text(x: number, y: number, content: string, anchor: string): string {

@@ -144,7 +144,9 @@ function scenarioSections(results: RunResults): Section[] {
   const figures: Block[] = scenarios.length === 0 ? [] : [{ kind: 'table', table, note: text }]
   const delivery = deliveryOf(results)
   if (delivery !== undefined) figures.push({ kind: 'facts', items: [['delivery', delivery]] })
-  const items = bottlenecksOf(results).map((one): Labelled => [one.title, one.text])
+  const items = bottlenecksOf(results).map(
+    (one): Labelled => [one.title, `${one.text} ${one.remedy}`],
+  )
   const timed = scenarios.filter(({ percentiles }) => percentiles.length > 0)
   const percentiles = timed.length === 0 ? [] : [percentileChart('All rounds', timed)]
   return [
@@ -181,13 +183,14 @@ function scenarioRow({ title, rounds }: Scenario): string[] {
 
 function limitSections(results: RunResults): Section[] {
   const rows = limitSharesOf(results).map(({ limit, host, reached, share }) => {
-    return [limit, host, share === undefined ? '' : percent(share), reached]
+    return [limit, host, reached, share === undefined ? '' : percent(share)]
   })
   if (rows.length === 0) return []
   const text =
-    'Measured without a broker. For a time, the share is the part of the send latency that the ' +
-    'host alone accounts for. It can exceed 100 % where the speed of the host varies.'
-  const table = { head: ['limit', 'host', 'share', 'reached'], rows, textColumns: [0, 3] }
+    "The broker's figures are the growth of its log, and the p50 of a single send in flight with " +
+    "async and with sync flush. The share is the broker's rate divided by that of the host " +
+    'alone. It can exceed 100 % where the speed of the host varies.'
+  const table = { head: ['limit', 'host alone', 'broker', 'share'], rows, textColumns: [0] }
   return sectionOf('Limits of the host', [{ kind: 'table', table, note: text }], true)
 }
 

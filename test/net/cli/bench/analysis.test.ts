@@ -19,6 +19,23 @@ test.each([
   expect(warningsOf(results)).toEqual(warnings.map((start) => expect.stringContaining(start)))
 })
 
+const IDLE = { usage: usageOf(0.5, 0.2) }
+const BUSY_THREAD = { usage: usageOf(0.98, 0.4) }
+
+test.each([
+  ['--generators', { usage: usageOf(0.5, 0.97) }, {}],
+  ['then shards', BUSY_THREAD, {}],
+  ['Append in batches', BUSY_THREAD, { id: 'library' }],
+  ['Stop the other programs', { usage: usageOf(0.6, 0.3, { otherCores: 3 }) }, {}],
+  ['more cores', { usage: usageOf(0, 0.3, { broker: undefined, otherCores: 3 }) }, {}],
+  ['more bandwidth', { usage: usageOf(0.5, 0.2, { diskBytesPerSecond: 9e8 }) }, {}],
+  ['more IOPS', { ...IDLE, diskReads: { requestsPerMessage: 1, bytesPerMessage: 5000 } }, {}],
+  ['faster fdatasync', IDLE, { isSynced: true }],
+  ['several sends in flight', IDLE, { kind: 'serial' }],
+] as const)('the remedy of a bottleneck names "%s"', (remedy, round, scenario) => {
+  expect(bottlenecksOf(resultsOf([round], scenario))[0]?.remedy).toContain(remedy)
+})
+
 test('warns of a rate that was not reached, and of rejections', () => {
   const rounds = [{ offeredPerSecond: 2000, ratePerSecond: 1000, rejectedCount: 7 }]
   expect(warningsOf(resultsOf(rounds, { kind: 'paced' }))).toEqual([
@@ -41,9 +58,13 @@ test('warns of rounds that differ, also with one in flight and in the sweep', ()
   ])
 })
 
-test('the shares of the limits', () => {
+test("each share is the broker's rate divided by the host's", () => {
   const results = resultsOf([{ logBytesPerSecond: 4e8 }], { kind: 'serial' })
-  expect(limitSharesOf(results).map(({ share }) => share)).toEqual([0.4, 0.25, undefined])
+  expect(limitSharesOf(results)).toMatchObject([
+    { host: '954 MiB/s', reached: '381 MiB/s', share: 0.4 },
+    { host: '40 k/s (25 µs)', reached: '10 k/s (100 µs)', share: 0.25 },
+    { reached: '', share: undefined },
+  ])
 })
 
 test('a run must not fill a broker to where it deletes messages', () => {

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest'
 import { differencesOf } from '../../../../net/cli/bench/comparison.ts'
 import { type Chart, formatValue } from '../../../../net/cli/bench/page/chart.ts'
 import { chartSvg } from '../../../../net/cli/bench/report/chart-svg.ts'
+import { percentileChart } from '../../../../net/cli/bench/report/charts.ts'
 import { comparisonReport } from '../../../../net/cli/bench/report/comparison-report.ts'
 import { htmlPage } from '../../../../net/cli/bench/report/html-page.ts'
 import { reportText } from '../../../../net/cli/bench/report/report.ts'
@@ -59,6 +60,21 @@ test('the summary of a comparison has the warnings of both runs', () => {
   const b = { ...a, warnings: ['The rounds differ.'] }
   const text = reportText(comparisonReport(a, b, differencesOf(a, b, ['p99'])), 200)
   expect(text).toContain('Warning: Run A: The host was noisy.\nWarning: Run B: The rounds differ.')
+})
+
+test('the summary has the remedy of each bottleneck', () => {
+  const text = reportText(runReport(resultsOf([{}], { kind: 'serial' })), 200)
+  expect(text).toContain('send: Latency: each send waits for a round trip. Keep several sends')
+})
+
+test('any number of curves have their own colours, and a place in the legend', () => {
+  const [scenario] = resultsOf([{}]).scenarios
+  const scenarios = Array.from({ length: 20 }, () => scenario!)
+  const svg = chartSvg(percentileChart('all', scenarios))
+  const colors = [...svg.matchAll(/\.c\d+ \{ color: (.*?);/g)].map(([, color]) => color)
+  expect(new Set(colors).size).toBe(2 * scenarios.length)
+  expect(new Set(svg.match(/<g class="c\d+"/g)).size).toBe(scenarios.length)
+  expect(svg).toContain('viewBox="0 -36 760 396"')
 })
 
 test('an SVG has the points at their places on linear and logarithmic axes, with gaps', () => {
