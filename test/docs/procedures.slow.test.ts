@@ -11,6 +11,7 @@ import { readExpectedStore } from '../helpers/store-fixtures.ts'
 import { unpackFolder } from '../helpers/unpack-folder.ts'
 import { WITH_ROCKETMQ } from '../interop/migration/guide.ts'
 import { hasNamespaces, OperatorHost } from './operator-host.ts'
+import { linkPackages, writeCompiled } from './snippet-programs.ts'
 import { blocksIn } from './snippets.ts'
 
 /** The reason for each block that does not run. */
@@ -135,6 +136,51 @@ test(
       expect(await host.run('agena admin getParentTopicInfo -p Chats')).toContain('1440')
     },
   ),
+)
+
+test(
+  'a recipe: a worker gets the messages of a key in order',
+  procedure(
+    { places: ['recipes.md: Order per key with a pool of workers'] },
+    async (host, setup) => {
+      const { code, shown } = blocksIn('ts').find(({ page }) => page === 'docs/recipes.md')!
+      await host.serve('agena standalone --set enableLmq=true')
+      await host.run(setup)
+      linkPackages(host.path('.'))
+      await writeCompiled(host.path('worker.mjs'), code)
+      const worker = await host.serve(`${process.execPath} worker.mjs`, {}, /paid\n/)
+      expect(worker.stdout.trim().split('\n')).toEqual(shown)
+    },
+  ),
+)
+
+test(
+  'a recipe: a canary starts where its group is, and takes no message from it',
+  procedure({ places: ['recipes.md: Canary release of a consumer'] }, async (host, canary) => {
+    const consume = 'agena consume -t Orders -g billing --from first --count 1'
+    const send = (body: string) => `echo ${body} | agena produce -t Orders --tags paid`
+    await host.serve('agena standalone')
+    await host.run([send('old'), consume, send('new')])
+    const shown = await host.run(canary)
+    expect(shown).toMatch(/^new$.*Diff Total: 0/ms)
+    expect(shown).not.toMatch(/^old$/m)
+    expect(await host.run(consume)).toBe('new')
+  }),
+)
+
+test(
+  'a recipe: a group continues after a skipped message',
+  procedure({ places: ['recipes.md: Skipping a message'] }, async (host, skip) => {
+    const consume = 'agena consume -t Orders -g billing --from first --count 1'
+    await host.serve('agena standalone')
+    await host.run([
+      'agena admin updateTopic -c DefaultCluster -t Orders -r 1 -w 1',
+      "printf 'good\\nbad\\nnext' | agena produce -t Orders --sharding-key 1",
+      consume,
+    ])
+    expect(await host.run(skip)).toMatch(/\nbad$/)
+    expect(await host.run(consume)).toBe('next')
+  }),
 )
 
 test(

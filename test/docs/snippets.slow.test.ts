@@ -21,7 +21,7 @@ import { REDIS_MISSING, RedisServer } from '../helpers/redis-server.ts'
 import { rotating } from '../helpers/rotation.ts'
 import { RunningStandalone, SMALL_STORE } from '../helpers/running-standalone.ts'
 import { type TemporaryFolder, temporaryFolder } from '../helpers/temporary-folder.ts'
-import { createLiteGroup } from '../net/broker/lite/lite-member.ts'
+import { createLiteGroup, WILDCARD } from '../net/broker/lite/lite-member.ts'
 import { createTopic } from '../net/grpc/broker-setup.ts'
 import { ADDRESS, linkPackages, RUNNER, writeCompiled } from './snippet-programs.ts'
 import { blocksIn, type Snippet, snippetsIn } from './snippets.ts'
@@ -119,6 +119,8 @@ async function brokerFor({ code }: Snippet): Promise<RunningStandalone> {
   if (!enableLmq) return broker
   await createTopic(broker, 'LITE', { topic: 'Chats' })
   await createLiteGroup(broker, 'Chats', {}, { groupName: 'gateways' })
+  await createTopic(broker, 'LITE', { topic: 'Accounts' })
+  await createLiteGroup(broker, 'Accounts', WILDCARD, { groupName: 'workers' })
   return broker
 }
 
