@@ -1,6 +1,6 @@
 /**
  * `npm run bench:library`: the log library beside lmdb, better-sqlite3 and a write stream,
- * interleaved, each in a process of its own. docs/benchmarks-library.md has the flags.
+ * interleaved, each in a process of its own. bench/README.md has the flags.
  */
 import { execFile, execFileSync } from 'node:child_process'
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'

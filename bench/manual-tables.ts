@@ -8,11 +8,11 @@ import { writeGenerated } from '../scripts/generated-files.ts'
 import { packageRoot } from '../scripts/package-root.ts'
 import { readCostBaseline } from './counts/cost-baseline.ts'
 import { formatCosts } from './counts/costs-table.ts'
-import { forwardingTable, readForwardingResults } from './forwarding/results.ts'
+import { forwardingSummary, readForwardingResults } from './forwarding/results.ts'
 import { LIBRARY_RESULTS, libraryTable } from './library/rows.ts'
-import { liteBlock, readLiteResults } from './lite/results.ts'
+import { liteBlock, liteSummary, readLiteResults } from './lite/results.ts'
 import { REFERENCE_RESULTS, referenceTable } from './reference-report.ts'
-import { TIER_RESULTS, tierTable } from './tier/results.ts'
+import { TIER_RESULTS, tierSummary } from './tier/results.ts'
 import {
   backlogBlocks,
   manualBlocks,
@@ -22,25 +22,25 @@ import {
 import { readResults } from './versus/report/results-file.ts'
 
 const PAGES = [
-  ...['', '-backlogs', '-details', '-events', '-library', '-lite', '-tier'].map(
-    (part) => `docs/benchmarks${part}.md`,
-  ),
+  ...['docs/benchmarks.md', 'docs/benchmarks-details.md'],
   ...['README.md', 'README.zh-CN.md', 'bench/README.md'],
 ]
 const COUNTED_ROWS = ['send-1', 'send-256', 'pull-256', 'waiting-pull-1', 'replicated-send-1']
 
 const counted = Object.entries(readCostBaseline().rows).filter(([id]) => COUNTED_ROWS.includes(id))
+const savedAt = (path: string) => JSON.parse(readFileSync(join(packageRoot, path), 'utf8'))
 const runOf = (name: string) => readResults(join(packageRoot, `bench/results/${name}.json`))
 const backlogs = runOf('backlogs')
 const blocks = {
   ...manualBlocks(runOf('versus'), backlogs),
   ...networkBlocks(runOf('network')),
   ...backlogBlocks(backlogs),
-  library: libraryTable(JSON.parse(readFileSync(join(packageRoot, LIBRARY_RESULTS), 'utf8'))),
-  tier: tierTable(JSON.parse(readFileSync(join(packageRoot, TIER_RESULTS), 'utf8'))),
-  reference: referenceTable(JSON.parse(readFileSync(join(packageRoot, REFERENCE_RESULTS), 'utf8'))),
-  forwarding: forwardingTable(readForwardingResults()),
-  lite: liteBlock(readLiteResults()),
+  library: libraryTable(savedAt(LIBRARY_RESULTS), ['Agena', 'lmdb', 'better-sqlite3']),
+  tier: tierSummary(savedAt(TIER_RESULTS)),
+  reference: referenceTable(savedAt(REFERENCE_RESULTS)),
+  forwarding: forwardingSummary(readForwardingResults()),
+  lite: liteSummary(readLiteResults()),
+  'lite targets': liteBlock(readLiteResults()),
   counts: formatCosts(Object.fromEntries(counted)),
 }
 const files = PAGES.map((name) => {

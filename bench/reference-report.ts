@@ -1,7 +1,9 @@
 /** The result of `test/reference`: what fails it, and its tables, alone or beside a release's. */
 import { MIB } from '../engine/base/units.ts'
 import type { Host } from '../net/cli/bench/host/host-description.ts'
+import { sumOf } from '../net/cli/bench/statistics.ts'
 import { markdownTable } from '../scripts/markdown-table.ts'
+import { twoDigits } from './page-figures.ts'
 
 export const REFERENCE_RESULTS = 'bench/results/reference.json'
 
@@ -77,11 +79,25 @@ const seconds = (title: string, key: keyof ClientFigures): Column<ClientFigures>
     name === 'start' || ms === undefined ? undefined : Math.round(ms / 100) / 10,
 })
 
-const NOTICED = [
+/** The events of the manual's table. */
+const EVENT_LABELS: Readonly<Record<string, string>> = {
+  steady: 'no event',
+  'master-killed': 'an elected master is killed',
+  'single-killed': 'a master without a replica is down for 15 s',
+  'stalled-flush': "a master's flushes hang for 15 s",
+  'etcd-away': 'etcd is down for 15 s',
+  'added-and-removed': 'a broker is added and removed',
+  'rolling-restart': 'rolling restart',
+  upgrade: 'rolling upgrade',
+  rollback: 'rolling rollback',
+}
+const COUNTS = [
   count('lost', EXACT),
   count('reordered', EXACT),
   count('duplicated'),
   count('rejected'),
+]
+const TIMES = [
   seconds('send pause', 'sendPauseMs'),
   seconds('delivery pause', 'deliveryPauseMs'),
   seconds('longest delay', 'delayMs'),
@@ -95,7 +111,7 @@ const EXTRA_DELAY: Column<ClientFigures> = {
     return Math.round(Math.max(0, delayMs - (sendPauseMs ?? Math.min(...pausesMs))) / 100) / 10
   },
 }
-const CLIENT_COLUMNS = [count('unwanted', EXACT), ...NOTICED, EXTRA_DELAY]
+const CLIENT_COLUMNS = [count('unwanted', EXACT), ...COUNTS, ...TIMES, EXTRA_DELAY]
 
 const BROKER_COLUMNS: readonly Column<BrokerFigures>[] = [
   {
@@ -143,13 +159,22 @@ export function comparison(own: RunResult, release?: RunResult): string {
   ].join('\n\n')
 }
 
-/** The manual's table of what clients notice. */
+/** The manual's table of what clients notice: the sum of their counts, and their longest times. */
 export function referenceTable({ events, host, commit, release }: KeptResult): string {
-  const shown = events.slice(1).filter(({ name }) => !name.startsWith('peak-'))
+  const rows = Object.entries(EVENT_LABELS).flatMap(([name, label]) => {
+    const event = events.find((one) => one.name === name)
+    if (event === undefined) return []
+    const valuesOf = (column: Column<ClientFigures>): number[] =>
+      Object.values(event.clients).flatMap((figures) => column.of(figures, event) ?? [])
+    const counts = COUNTS.map((column) => sumOf(valuesOf(column)))
+    const times = TIMES.map((column) => Math.max(...valuesOf(column)))
+    return [[label, ...[...counts, ...times].map(twoDigits)]]
+  })
+  const head = ['event', ...[...COUNTS, ...TIMES].map(({ title }) => title)]
   const machine = `${host.cores} cores (${host.processor}) and Node.js ${host.node}`
-  const rows = table('client', ({ clients }) => clients, NOTICED, shown)
   const build = `Agena ${host.agena} (commit ${commit})`
-  return `One run of ${build}, with a rollback to ${release}, on ${machine}:\n\n${rows}`
+  const origin = `One run of ${build}, with a rollback to ${release}, on ${machine}.`
+  return `${markdownTable(head, rows)}\n\n${origin}`
 }
 
 function table<Figures>(

@@ -1,7 +1,7 @@
 /** The results of `npm run bench:forwarding`, and their table. */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { medianOf } from '../../net/cli/bench/statistics.ts'
+import { medianOf, type Spread } from '../../net/cli/bench/statistics.ts'
 import { markdownTable } from '../../scripts/markdown-table.ts'
 import { packageRoot } from '../../scripts/package-root.ts'
 import { pageRatio } from '../page-ratio.ts'
@@ -40,14 +40,25 @@ export function saveResults(measured: Results): void {
 export function forwardingTable(rows: Results): string {
   const lines = Object.values(rows).map(({ ratioMax, rounds, title }) => {
     const text = (key: keyof Round) => medianOf(rounds.map((one) => one[key])).toFixed(1)
-    const ratio = pageRatio(
-      rounds.map(({ firstUs, secondUs }) => firstUs + secondUs),
-      rounds.map(({ directUs }) => directUs),
-    )!
+    const ratio = ratioOf(rounds)
     const target = ratioMax && `≤ ${ratioMax} ×: ${ratio.median <= ratioMax ? 'met' : 'missed'}`
     const forwarded = `${text('firstUs')} + ${text('secondUs')} µs`
     return [title, `${text('directUs')} µs`, forwarded, ratioText(ratio), target || '']
   })
   const head = ['CPU per message', 'direct', 'forwarded: first + second broker', 'ratio', 'target']
   return `${markdownTable(head, lines)}\n\n${originLines(rows)}`
+}
+
+/** The manual's part of {@link forwardingTable}. Its other tables have the direct calls. */
+export function forwardingSummary(rows: Results): string {
+  const lines = Object.values(rows).map(({ rounds, title }) => [title, ratioText(ratioOf(rounds))])
+  const head = ['call', 'CPU time of both brokers, compared with a direct call']
+  return `${markdownTable(head, lines)}\n\n${originLines(rows)}`
+}
+
+function ratioOf(rounds: readonly Round[]): Spread {
+  return pageRatio(
+    rounds.map(({ firstUs, secondUs }) => firstUs + secondUs),
+    rounds.map(({ directUs }) => directUs),
+  )!
 }

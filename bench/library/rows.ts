@@ -1,6 +1,7 @@
 /** The rows of `npm run bench:library`, and their tables. */
 import { medianOf } from '../../net/cli/bench/statistics.ts'
 import { markdownTable } from '../../scripts/markdown-table.ts'
+import { rateText, timeText, twoDigits } from '../page-figures.ts'
 import { pageRatio } from '../page-ratio.ts'
 import { type Origin, originLine } from '../run-origin.ts'
 import { ratioText } from '../versus/report/table.ts'
@@ -55,14 +56,18 @@ export interface LibraryResults extends Origin {
   readonly rows: Samples
 }
 
-export function libraryTable({ rows, ...origin }: LibraryResults): string {
+/** @param shown the contenders that get a column */
+export function libraryTable(
+  { rows, ...origin }: LibraryResults,
+  shown: readonly Contender[] = CONTENDERS,
+): string {
   const rates: string[][] = []
   const others: string[][] = []
   for (const [name, samples] of Object.entries(rows)) {
     const values = (contender: Contender, figure: string) =>
       samples[contender]?.flatMap((figures) => figures[figure] ?? []) ?? []
     const cells = (format: (median: (figure: string) => number) => string, first: string) =>
-      CONTENDERS.map((one) => {
+      shown.map((one) => {
         return values(one, first).length === 0 ? '' : format((any) => medianOf(values(one, any)))
       })
     const best = (figure: string, choose: typeof Math.max) => {
@@ -79,24 +84,20 @@ export function libraryTable({ rows, ...origin }: LibraryResults): string {
         best('ratePerSecond', Math.max),
       )
       const perCpu = pageRatio(best('cpuUs', Math.min), values('Agena', 'cpuUs'))
-      rates.push([name, ...cells(rateText, 'cpuUs'), ratioText(throughput), ratioText(perCpu)])
+      rates.push([name, ...cells(speedText, 'cpuUs'), ratioText(throughput), ratioText(perCpu)])
     }
     for (const figure of figures) {
-      const texts = cells((median) => wholeText(median(figure)), figure)
-      others.push([`${name}: ${figure}`, ...texts.slice(0, -1)])
+      const texts = cells((median) => twoDigits(median(figure)), figure)
+      others.push([`${name}: ${figure}`, ...texts])
     }
   }
   const tables = [
-    markdownTable(['load', ...CONTENDERS, 'throughput', 'per CPU second'], rates),
-    markdownTable(['figure', ...CONTENDERS.slice(0, -1)], others),
+    markdownTable(['load', ...shown, 'throughput', 'per CPU second'], rates),
+    markdownTable(['figure', ...shown], others),
   ]
   return [...tables, originLine(origin)].join('\n\n')
 }
 
-function rateText(median: (figure: string) => number): string {
-  return `${wholeText(median('ratePerSecond') / 1000)} k/s, ${median('cpuUs').toFixed(2)} µs`
-}
-
-function wholeText(value: number): string {
-  return Math.round(value).toLocaleString('en')
+function speedText(median: (figure: string) => number): string {
+  return `${rateText(median('ratePerSecond'))}, ${timeText(median('cpuUs'))}`
 }

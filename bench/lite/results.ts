@@ -1,11 +1,15 @@
 /** The results of `npm run bench:lite`, and their table. */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { assert } from '../../engine/base/assert.ts'
+import { US_PER_MS } from '../../engine/base/units.ts'
 import { medianOf, type Spread, spreadOf } from '../../net/cli/bench/statistics.ts'
 import { markdownTable } from '../../scripts/markdown-table.ts'
 import { packageRoot } from '../../scripts/package-root.ts'
+import { timeText, twoDigits } from '../page-figures.ts'
 import { pageRatio } from '../page-ratio.ts'
 import { type Origin, originLines } from '../run-origin.ts'
+import { ratioText } from '../versus/report/table.ts'
 
 const PATH = join(packageRoot, 'bench/results/lite.json')
 
@@ -113,6 +117,28 @@ export function liteBlock(rows: Results): string {
   return [liteTable(rows), originLines(rows), ...(missing.length > 0 ? [note] : [])].join('\n\n')
 }
 
+/** The manual's part of {@link liteTable}, with one figure for each cost. */
+export function liteSummary({ grpc, million, remoting, rocketmq }: Results): string {
+  assert(!!grpc && !!million && !!remoting && !!rocketmq, 'the saved results have these rows')
+  const time = ({ figures }: RowResult, name: string): string =>
+    timeText(medianOf(figures[name]!) * (name.endsWith('Ms') ? US_PER_MS : 1))
+  const ratio = ({ figures }: RowResult, own: string, other: string): string =>
+    ratioText(pageRatio(figures[own]!, figures[other]!))
+  const [manyMib, fewMib] = memoryOf(million.figures)
+  const lines = [
+    ['CPU per message', time(remoting, 'liteUs')],
+    ['compared with a FIFO topic', ratio(remoting, 'liteUs', 'fifoUs')],
+    ['compared with RocketMQ', ratio(rocketmq, 'liteUs', 'javaUs')],
+    ['CPU per message with gRPC', time(grpc, 'liteUs')],
+    ['a million names: CPU per message, compared with 10,000', ratio(million, 'manyUs', 'fewUs')],
+    ['a million names: added memory', `${twoDigits(manyMib - fewMib)} MiB`],
+    ['a million names: start after a kill', time(million, 'startMs')],
+    ['longest block of the event loop while names are added', time(million, 'creationHoldMs')],
+  ]
+  const origin = originLines({ remoting, grpc, million, rocketmq })
+  return `${markdownTable(['figure', 'value'], lines)}\n\n${origin}`
+}
+
 function compared(
   figures: Figures,
   title: string,
@@ -131,9 +157,13 @@ function compared(
   return [title, text(values), `${control}: ${text(others)}`, spreadText(ratio, 2, '×'), target]
 }
 
+function memoryOf(figures: Figures): readonly [manyMib: number, fewMib: number] {
+  const manyMib = Math.max(...figures['manyMib']!, ...figures['createdMib']!)
+  return [Math.round(manyMib), Math.round(figures['fewMib']![0]!)]
+}
+
 function addedMemory(figures: Figures, mibMax: number): Line {
-  const manyMib = Math.round(Math.max(...figures['manyMib']!, ...figures['createdMib']!))
-  const fewMib = Math.round(figures['fewMib']![0]!)
+  const [manyMib, fewMib] = memoryOf(figures)
   const target = verdict(`≤ ${mibMax} MiB more`, manyMib - fewMib <= mibMax)
   const added = `${manyMib - fewMib} MiB more`
   return ['many names: memory', `${manyMib} MiB`, `few names: ${fewMib} MiB`, added, target]

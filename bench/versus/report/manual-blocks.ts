@@ -1,12 +1,14 @@
 /** The tables of the manual and the README, made of the results of one comparison. */
 
+import { MIB, US_PER_MS } from '../../../engine/base/units.ts'
 import { markdownTable } from '../../../scripts/markdown-table.ts'
+import { rateText, timeText, twoDigits } from '../../page-figures.ts'
 import { pageRatio } from '../../page-ratio.ts'
 import { originLine } from '../../run-origin.ts'
 import { backlogRows } from '../backlog/backlog-rows.ts'
 import { type MetricName, metricOf } from '../metrics.ts'
 import { figureOf, type RowOutcome, valuesOf } from '../outcome.ts'
-import { BY_THREADS, type Contender, type Row } from '../row.ts'
+import type { Contender, Row } from '../row.ts'
 import { SWEEP } from '../rows.ts'
 import { threadRows } from '../send-rows.ts'
 import { formatMachine } from './machine.ts'
@@ -22,19 +24,6 @@ export type Blocks = Readonly<Record<string, string>>
 type Labels = Readonly<Record<string, string>>
 
 type Line = readonly [id: string, label: string, ...cells: string[]]
-
-const UNITS: Partial<Record<MetricName, string>> = {
-  ratePerSecond: '/s',
-  cpuUs: ' µs',
-  loopCpuUs: ' µs',
-  busiestNetworkCpuUs: ' µs',
-  idlestNetworkCpuUs: ' µs',
-  deliveryCpuUs: ' µs',
-  brokerCpuUs: ' µs',
-  rssAnonBytes: ' MiB',
-  addedBytes: ' MiB',
-  readKibPerMessage: ' KiB',
-}
 
 /** The loads by which a broker is sized. The other tables against RocketMQ leave them out. */
 const SIZING: Labels = {
@@ -59,8 +48,6 @@ const SENDS: Labels = {
   'topics-100': '128 B, 100 topics',
 }
 const GROUPS: Labels = { 'groups-1': '1 group, 1,000/s', 'groups-20': '20 groups, 500/s' }
-const STORMS: Labels = { 'storm-1000': '1,000 producers' }
-const IDLE: Labels = { 'idle-metrics': 'no clients, metrics on' }
 const READS: Labels = {
   'pull-128': '128 B from memory',
   'pull-128-1024': '128 B from memory, up to 1,024 per pull',
@@ -133,14 +120,12 @@ const HEADLINES = [
     zh: '延迟 1 ms 的磁盘上的积压：同时读取 250 个主题',
   },
 ] as const
-const DRAIN: Labels = { 'client-consume-128-1': 'each with its own client' }
 const LATENCY_TITLE = 'p50, p99, CPU per message'
 const SUSTAINED_ID = 'sustained-1k-40k'
 const POLL_ID = 'long-poll-10k'
 const FOOTNOTE_MARKS = '¹²³⁴⁵⁶⁷⁸⁹'
 const RATE_AND_CPU = ['ratePerSecond', 'cpuUs'] as const
 const SIDES = ['Agena', 'RocketMQ'] as const
-const MINIMAL = ['Agena', 'minimal server'] as const
 /** Written by `npm run bench:versus`. */
 const PICTURE = 'bench/results/versus.svg'
 const PICTURE_TEXT = 'End-to-end latency against throughput, for Agena and RocketMQ'
@@ -168,12 +153,9 @@ export function manualBlocks(results: Results, backlogs: Results): Blocks {
     method: methodText(results),
     sizing: againstRocketMq(figures, 'load', SIZING),
     sends: againstRocketMq(figures, 'async flush', SENDS),
-    'minimal sends': sideBySide(figures, 'sends', { 'producers-256': '256 producers' }, MINIMAL),
-    storms: sideBySide(figures, 'until all have a response', STORMS, SIDES, ['lastFirstUs']),
     groups: sideBySide(figures, 'CPU per delivery', GROUPS, ['Agena', 'Redis'], ['deliveryCpuUs']),
-    idle: sideBySide(figures, 'wake-ups per second', IDLE, ['Agena'], ['wakeUpsPerSecond']),
-    redis: sideBySide(figures, 'single sends', singles, ['Agena', 'Agena, fixed mix', 'Redis']),
-    kafka: sideBySide(figures, 'batches', batches, ['Agena', 'Agena, index off', 'Kafka']),
+    redis: sideBySide(figures, 'single sends', singles, ['Agena', 'Redis']),
+    kafka: sideBySide(figures, 'batches', batches, ['Agena', 'Kafka']),
     features: features(figures),
     pulls: againstRocketMq(figures, 'pulls', READS),
     'long poll': sideBySide(figures, LATENCY_TITLE, poll, ['Agena', 'Redis'], latency),
@@ -183,40 +165,32 @@ export function manualBlocks(results: Results, backlogs: Results): Blocks {
     pops: againstRocketMq(figures, '128 B', POPS),
     'in flight': inFlight(figures),
     clients: againstRocketMq(figures, 'client', CLIENTS),
-    drain: sideBySide(figures, 'CPU of the broker', DRAIN, SIDES, ['brokerCpuUs']),
     'event loop': eventLoop(figures),
     footprint: figures.table(['', ...SIDES], footprint(figures)),
   }
 }
 
-/** The tables of the rows `threads` and `large`, which have a run of their own. */
+/**
+ * The tables of the rows `threads` and `large`, which have a run of their own. The first have only
+ * ratios, since the other tables have the same loads.
+ */
 export function networkBlocks(results: Results): Blocks {
   const figures = new Figures(results)
   const isPaced = ({ work }: Row) => work.kind === 'send' && work.shape.rate !== undefined
-  const loaded = threadRows
-    .filter((row) => !isPaced(row))
-    .flatMap(({ contenders, id, title }) =>
-      contenders.map((side, index): Line => {
-        const cells = (['cpuUs', 'loopCpuUs'] as const).flatMap((name) => [
-          figures.of(id, side, name),
-          index === 0 ? '' : shareOf(figures.row(id), side, name),
-        ])
-        const label = index === 0 ? title : side.replace('Agena,', 'with')
-        return [id, label, figures.of(id, side, 'ratePerSecond'), ...cells]
-      }),
-    )
-  const light = threadRows.filter(isPaced).map(({ id, title }): Line => {
-    const cells = BY_THREADS.map((side) => figures.of(id, side, 'p50Us', 'rssAnonBytes'))
-    return [id, title, ...cells, shareOf(figures.row(id), 'Agena, auto', 'p50Us')]
-  })
+  const ratiosOf = (rows: readonly Row[], names: readonly MetricName[]): Line[] =>
+    rows.map(({ id, title }) => {
+      const cells = names.map((name) => figures.ratio(id, name, 'Agena, auto', 'Agena, no threads'))
+      return [id, title, ...cells]
+    })
+  const loaded = threadRows.filter((row) => !isPaced(row))
+  const light = ratiosOf(threadRows.filter(isPaced), ['p50Us', 'rssAnonBytes'])
   const origin = originLine({ date: results.date, host: results.machine })
-  const cpuHead = ['all threads', 'ratio to no threads', 'event loop', 'ratio to no threads']
   return {
-    threads: `${figures.table(['load', 'throughput', ...cpuHead], loaded)}\n\n${origin}`,
-    'threads, light': figures.table(
-      ['p50, memory', 'no threads', 'auto', 'ratio of the p50'],
-      light,
+    threads: figures.table(
+      ['at full speed', 'CPU time of all threads', 'of the event loop'],
+      ratiosOf(loaded, ['cpuUs', 'loopCpuUs']),
     ),
+    'threads, light': `${figures.table(['at 500 msg/s', 'p50', 'memory'], light)}\n\n${origin}`,
     large: `${againstRocketMq(figures, '16 producers', LARGE)}\n\n${origin}`,
   }
 }
@@ -229,51 +203,24 @@ export function backlogBlocks(results: Results): Blocks {
     const own = rows.filter(({ id }) => id.startsWith(start))
     return Object.fromEntries(own.map(({ id, title }) => [id, title.replace(before, '')]))
   }
-  const ofDisk = (disk: string): string => {
-    const labels = labelsOf('RocketMQ', `backlog-${disk}`, /^.*: /)
-    const speeds = linesOf(labels, (id) => [
+  const ofDisk = (disk: string, title: string): string => {
+    const lines = linesOf(labelsOf('RocketMQ', `backlog-${disk}`, /^.*: /), (id) => [
       ...figures.ofBoth(id, ...RATE_AND_CPU),
       figures.ratio(id, 'ratePerSecond', ...SIDES),
-      figures.of(id, 'bare reads', 'ratePerSecond'),
-      figures.of(id, 'Agena, in memory', 'ratePerSecond'),
-      figures.of(id, 'Agena', 'idleCores'),
+      figures.of(id, 'Agena', 'readsPerMessage', 'readKibPerMessage'),
     ])
-    const costs = linesOf(labels, (id) => [
-      ...figures.ofBoth(id, 'readsPerMessage', 'readKibPerMessage'),
-      ...(['Agena', 'Agena, in memory'] as const).map((side) => figures.of(id, side, 'loopCpuUs')),
-    ])
-    const costHead = ["Agena's reads", "RocketMQ's reads", 'event loop', 'event loop, from memory']
-    return [
-      figures.table(
-        ['backlog', ...SIDES, 'throughput', 'disk alone', 'from memory', 'idle cores'],
-        speeds,
-      ),
-      figures.table(['per message', ...costHead], costs),
-    ].join('\n\n')
+    return figures.table([title, ...SIDES, 'throughput', "Agena's reads per message"], lines)
   }
-  const against = (control: Contender, head: readonly string[], metrics: readonly MetricName[]) => {
-    const lines = linesOf(labelsOf(control), (id) => [
-      ...(['Agena', control] as const).map((side) => figures.of(id, side, ...metrics)),
-      figures.ratio(id, metrics[0]!, 'Agena', control),
-    ])
-    return figures.table([...head, 'ratio'], lines)
-  }
-  const larger = ['throughput, memory', 'Agena', 'control']
-  const beside = ['p99, p50, idle cores', 'with the catch-up', 'without']
+  const beside = linesOf(labelsOf('Agena, no catch-up'), (id) =>
+    (['Agena', 'Agena, no catch-up'] as const).map((side) => figures.of(id, side, 'p99Us')),
+  )
+  const origin = originLine({ date: results.date, host: results.machine })
   return {
-    'backlogs, local': ofDisk('local'),
-    'backlogs, slow': ofDisk('slow'),
-    'larger backlogs': against('Agena, a tenth', larger, ['ratePerSecond', 'rssAnonBytes']),
-    'beside a backlog': against('Agena, no catch-up', beside, ['p99Us', 'p50Us', 'idleCores']),
+    'backlogs, local': `${ofDisk('local', 'local disk')}\n\n${origin}`,
+    'backlogs, slow': ofDisk('slow', 'disk with 1 ms of latency'),
+    'beside a backlog': figures.table(['p99', 'with the catch-up', 'without'], beside),
     'backlog machine': `\`\`\`text\n${formatMachine(results.machine)}\n\`\`\``,
   }
-}
-
-/** A figure with threads as a share of that without, and its range over the rounds. */
-function shareOf(row: RowOutcome | undefined, side: Contender, name: MetricName): string {
-  const share = pageRatio(valuesOf(row, side, name), valuesOf(row, 'Agena, no threads', name))
-  if (share === undefined) return ''
-  return `${share.median.toFixed(2)} (${share.min.toFixed(2)}-${share.max.toFixed(2)})`
 }
 
 /**
@@ -303,7 +250,7 @@ class Figures {
   of(id: string, contender: Contender, ...names: readonly MetricName[]): string {
     const texts = names.flatMap((name) => {
       const spread = figureOf(this.row(id), contender, name)
-      return spread === undefined ? [] : metricOf(name).format(spread.median) + (UNITS[name] ?? '')
+      return spread === undefined ? [] : figureText(name, spread.median)
     })
     return texts.join(', ')
   }
@@ -345,6 +292,15 @@ class Figures {
   }
 }
 
+/** The name of a metric ends with its unit. */
+function figureText(name: MetricName, value: number): string {
+  if (name === 'ratePerSecond') return rateText(value)
+  if (name.endsWith('Us')) return timeText(value)
+  if (name.endsWith('Ms')) return timeText(value * US_PER_MS)
+  if (name.endsWith('Bytes')) return `${twoDigits(value / MIB)} MiB`
+  return name === 'readKibPerMessage' ? `${twoDigits(value)} KiB` : metricOf(name).format(value)
+}
+
 function linesOf(labels: Labels, cellsOf: (id: string) => readonly string[]): Line[] {
   return Object.entries(labels).map(([id, label]) => [id, label, ...cellsOf(id)])
 }
@@ -378,8 +334,11 @@ function peakOf(outcome: RowOutcome | undefined, name: Contender = 'Agena'): num
 
 function memoryLine(figures: Figures, id: string, label: string): Line {
   const peaks = SIDES.map((side) => peakOf(figures.row(id), side))
-  const { format } = metricOf('rssAnonBytes')
-  return [id, label, ...peaks.map((bytes) => (bytes === 0 ? '' : `${format(bytes)} MiB`))]
+  return [
+    id,
+    label,
+    ...peaks.map((bytes) => (bytes === 0 ? '' : figureText('rssAnonBytes', bytes))),
+  ]
 }
 
 function footprint(figures: Figures): Line[] {
@@ -415,14 +374,10 @@ function sideBySide(
 }
 
 function features(figures: Figures): string {
-  const lines = linesOf(FEATURES, (id) => {
-    const sides = ['Agena', 'Agena, plain send'] as const
-    return [
-      ...sides.map((side) => figures.of(id, side, 'cpuUs')),
-      figures.ratio(id, 'cpuUs', ...sides),
-    ]
-  })
-  return figures.table(['CPU per send', 'with it', 'without, in the same rounds', 'ratio'], lines)
+  const lines = linesOf(FEATURES, (id) => [
+    figures.ratio(id, 'cpuUs', 'Agena', 'Agena, plain send'),
+  ])
+  return figures.table(['feature', 'CPU time, compared with a plain send'], lines)
 }
 
 function sustained(figures: Figures, label: string): string {

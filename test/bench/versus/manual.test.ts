@@ -39,7 +39,7 @@ function blocksOf(outcomes: Results['outcomes']): Readonly<Record<string, string
 test('a table has the medians and ratios of the rows that were measured', () => {
   const blocks = blocksOf([sends])
   expect(blocks['sends']?.replaceAll(/ +/g, ' ').split('\n').slice(2)).toEqual([
-    '| 128 B | 250 k/s, 4.50 µs, 2.50 ms | 28 k/s, 50.0 µs, 9.00 ms | ' +
+    '| 128 B | 250 k/s, 4.5 µs, 2.5 ms | 28 k/s, 50 µs, 9 ms | ' +
       '9.1 × (8.0-10) | 11 × (10-12) |',
   ])
   expect(blocks['kafka']).toBe('Not measured in this run.')
@@ -68,7 +68,7 @@ test('a table leaves out a row until it has figures', () => {
   const fleet = outcomeOf('producers-256', { Agena: [{ ratePerSecond: 50_000, cpuUs: 20 }] })
   expect(blocksOf([sends])['headline']).not.toContain('producers')
   const blocks = blocksOf([sends, fleet])
-  expect(blocks['headline']).toMatch(/pipelined.*\n.*256 producers.*\| 50 k\/s, 20.0 µs/)
+  expect(blocks['headline']).toMatch(/pipelined.*\n.*256 producers.*\| 50 k\/s, 20 µs/)
   expect(blocks['sizing']).not.toContain('production')
 })
 
@@ -121,7 +121,7 @@ test('the manual has the row with the most memory, whichever it is', () => {
 })
 
 test.each(['headline', 'headline in Chinese'])('the %s has the measured figures', (name) => {
-  expect(blocksOf([sends])[name]).toMatch(/256 .*\| 250 k\/s, 4.50 µs +\| 28 k\/s, 50.0 µs/)
+  expect(blocksOf([sends])[name]).toMatch(/256 .*\| 250 k\/s, 4.5 µs +\| 28 k\/s, 50 µs/)
 })
 
 test('the headline has the backlog, and marks it if another release was measured', () => {
