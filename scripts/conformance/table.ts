@@ -11,7 +11,7 @@ const COLUMNS: readonly (readonly [string, string])[] = [
   ['agena-agena', 'Agena on Agena'],
 ]
 
-/** The scenarios with "same" or "differs" for each pair, and the reasons for the differences. */
+/** Counts the scenarios, and lists those that differ for a pair, with the reasons. */
 export function conformanceTable(
   scenarios: readonly ConformanceScenario[],
   gaps: readonly ConformanceGap[],
@@ -22,12 +22,15 @@ export function conformanceTable(
     return gap === undefined ? 'same' : `differs (${notes.indexOf(gap.why) + 1})`
   }
   const head = ['scenario', ...COLUMNS.map(([, title]) => title)]
-  const rows = scenarios.map(({ name, title }) => [
+  const differing = scenarios.filter(({ name }) => gaps.some(({ scenario }) => scenario === name))
+  const rows = differing.map(({ name, title }) => [
     title,
     ...COLUMNS.map(([column]) => cellOf(name, column)),
   ])
-  const text = markdownTable(head, rows)
-  return notes.length === 0 ? text : `${text}\n\n${notes.map(numbered).join('\n')}`
+  const sameCount = scenarios.length - differing.length
+  const count = `${sameCount} of ${scenarios.length} scenarios have the same output in all pairs.`
+  if (differing.length === 0) return count
+  return [count, markdownTable(head, rows), notes.map(numbered).join('\n')].join('\n\n')
 }
 
 /**

@@ -15,10 +15,11 @@ const gaps = [
   { scenario: 'ask', column: 'agena-agena', why: 'Not yet.' },
 ]
 
-test('has a row for each scenario, and the reasons for differences below', () => {
+test('has a row for each scenario that differs, and the reasons below', () => {
   const rows = conformanceTable(scenarios, gaps).split('\n')
-  expect(rows[2]).toMatch(/^\| Send +\| same +\| same +\| same +\|$/)
-  expect(rows[3]).toMatch(/^\| Ask and reply +\| same +\| differs \(1\) +\| differs \(1\) +\|$/)
+  expect(rows[0]).toBe('1 of 2 scenarios have the same output in all pairs.')
+  expect(rows.join()).not.toContain('Send')
+  expect(rows[4]).toMatch(/^\| Ask and reply +\| same +\| differs \(1\) +\| differs \(1\) +\|$/)
   expect(rows.at(-1)).toBe('1. Not yet.')
 })
 
