@@ -18,7 +18,6 @@ import { clientPage } from './reference-pages/client-page.ts'
 import { commandLinePage } from './reference-pages/command-line-page.ts'
 import { errorsPage } from './reference-pages/errors-page.ts'
 import { migrationPage } from './reference-pages/migration-page.ts'
-import { operatingPage } from './reference-pages/operating-page.ts'
 import { optionTypeFiles } from './reference-pages/option-types.ts'
 import { requestCodesPage } from './reference-pages/request-codes-page.ts'
 import { settingFacts, settingsPage } from './reference-pages/settings-page.ts'
@@ -32,7 +31,6 @@ const pages = {
   'errors.md': errorsPage(),
   'settings.md': settingsPage(),
   'migration.md': migrationPage(),
-  'operating.md': operatingPage(),
   'command-line.md': commandLinePage(),
   'admin-reference.md': adminPage(),
   'admin-client-reference.md': adminClientPage(),

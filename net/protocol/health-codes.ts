@@ -199,7 +199,7 @@ export const HEALTH_CODES = {
   BROKER_MISSING: {
     impact: 'all',
     alert: 'BrokerMissing',
-    cause: '`agena health` only: an [expected broker](#expected-brokers) is not registered',
+    cause: '`agena health` only: an [expected broker](operating.md#expected-brokers) is missing',
     remedy: 'Start the broker. If it was removed for good, run `agena health --forget NAME`.',
   },
   ROUTES_NOT_READY: {

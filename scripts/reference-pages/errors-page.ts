@@ -4,6 +4,8 @@
  */
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { alertOf } from '../../net/metrics/alerts.ts'
+import { HEALTH_CODES, type HealthCode } from '../../net/protocol/health-codes.ts'
 import { markdownTable } from '../markdown-table.ts'
 import { packageRoot } from '../package-root.ts'
 
@@ -14,6 +16,7 @@ const MEMBER = /(?:\/\*\*(.*?)\*\/[\s|]*)?'([A-Z\d_]+)'/gs
 const USED_CODE = /(?:new (?!Http2)\w*(?:Error|Refusal)\([^'()]*|AgenaError<)'([A-Z]+_[A-Z_]+)'/g
 /** A sentence such as "Nothing was changed." is no remedy. */
 const CAUSE_AND_REMEDY = /^(.*?\.(?: Nothing was \w+\.)?)(?: (.*))?$/
+const STATES = { none: 'ready', sends: 'ready for consumers', all: 'not ready', fatal: 'not live' }
 
 type Row = readonly [code: string, cause: string, remedy: string]
 
@@ -28,15 +31,31 @@ export function errorsPage(): string {
   return `# Error codes
 
 An error's \`code\` stays the same in later releases; its message has the details, and may change.
-Commands and logs print the code in parentheses. Other pages list
-[RocketMQ's response codes](troubleshooting.md#response-codes) and the codes of
-[health checks](operating.md#health-checks). A logged code \`HTTP2_…\` is the error of RFC 9113 with
+Commands and logs print the code in parentheses. Troubleshooting lists
+[RocketMQ's response codes](troubleshooting.md#response-codes), and the codes of
+[health checks](#health-codes) are below. A logged code \`HTTP2_…\` is the error of RFC 9113 with
 which the broker closed a gRPC connection: check that client, and any proxy before the broker.
 The [log library](store-library.md) explains its warnings \`STORE_FIELD_IGNORED\` and
 \`STORE_STREAM_INCONSISTENT\`.
 
 ${markdownTable(['code', 'cause', 'remedy'], rows)}
+
+## Health codes
+
+A failed [health check](operating.md#health-checks) has one of these codes. The store and the tier
+can also report their errors from above, which count as \`STORE_IO_FAILED\` and
+\`STORE_TIER_UNAVAILABLE\`.
+
+${healthTable()}
 `
+}
+
+function healthTable(): string {
+  const rows = Object.entries(HEALTH_CODES).map(([code, { impact, cause, remedy }]) => {
+    const { name, severity } = alertOf(code as HealthCode)
+    return [`\`${code}\``, cause, STATES[impact], `\`${name}\`, ${severity}`, remedy]
+  })
+  return markdownTable(['code', 'cause', 'state', 'alert', 'remedy'], rows)
 }
 
 /** The codes of these source texts, sorted. @throws {Error} if one lacks its cause or remedy */
