@@ -59,10 +59,20 @@ export function findCostChanges(
     if (known === undefined) return []
     return compared.map(([name, valueOf, part, amount]): CostChange => {
       const [before, now] = [valueOf(known), valueOf(own)]
-      const most = before * (1 + part) + amount
+      const latePolls = valueOf === callsOf ? latePollsOf(rowId, known, own) : 0
+      const most = before * (1 + part) + amount + latePolls
       return { rowId, cost: name, before, now, hasGrown: now > most }
     })
   })
+}
+
+/**
+ * A master finds its slave's acknowledgement in the poll that follows its write. If the slave has
+ * to wait for a core, that takes one more poll.
+ */
+function latePollsOf(rowId: string, before: BurstCosts, now: BurstCosts): number {
+  const pollsOf = ({ calls }: BurstCosts): number => calls['event loop']?.['epoll_pwait'] ?? 0
+  return rowId.startsWith('replicated') && pollsOf(now) > pollsOf(before) ? 1 : 0
 }
 
 /** Describes a change in one line. */

@@ -55,6 +55,21 @@ describe('a cost', () => {
     },
   )
 
+  test('of a master may include one poll for a late slave, and no other call', () => {
+    const hasGrown = (id: string, more: Record<string, number>) => {
+      const costsOf = (calls: object) => ({
+        [id]: { ...before, calls: { 'event loop': { ...calls } } },
+      })
+      const usual = { read: 2, epoll_pwait: 3 }
+      const kept = { nodeVersion: 20, rows: costsOf(usual) }
+      return findCostChanges(costsOf({ ...usual, ...more }), kept).some((one) => one.hasGrown)
+    }
+    expect(hasGrown('replicated-send-1', { epoll_pwait: 4 })).toBe(false)
+    expect(hasGrown('replicated-send-1', { epoll_pwait: 5 })).toBe(true)
+    expect(hasGrown('replicated-send-1', { read: 3 })).toBe(true)
+    expect(hasGrown('send-1', { epoll_pwait: 4 })).toBe(true)
+  })
+
   test('is not compared between the compilers of two versions of Node', () => {
     expect(grownCosts({ allocatedBytes: 80_000 }, 22)).toEqual([])
   })
