@@ -16,6 +16,7 @@ export class GrpcPeer extends Lifecycle implements Peer {
   readonly localPort: number
   readonly isEncrypted: boolean
   readonly isOnBrokerPort: boolean
+  readonly relayId: string | undefined
   readonly protocol = 'grpc_v2'
   readonly listener: PeerListener
   attachment: unknown
@@ -30,6 +31,7 @@ export class GrpcPeer extends Lifecycle implements Peer {
     this.localPort = address.localPort
     this.isEncrypted = address.isEncrypted === true
     this.isOnBrokerPort = address.isOnBrokerPort === true
+    this.relayId = address.relayId
     this.listener = listener
     this.markOpen()
   }

@@ -43,10 +43,17 @@ export class HealthService {
     for (const [call, watch] of this.#watches) this.#update(call, watch, status, nowMs)
   }
 
-  /** Tells all watches, and ends them. */
   close(): void {
     this.#isClosed = true
-    this.everySecond(performance.now())
+    this.endWatches(() => true)
+  }
+
+  /** Tells them that the broker stops, and ends them. */
+  endWatches(isChosen: (call: Call) => boolean): void {
+    const nowMs = performance.now()
+    for (const [call, watch] of this.#watches) {
+      if (isChosen(call)) this.#end(call, watch, nowMs)
+    }
   }
 
   get #status(): number {
@@ -58,7 +65,13 @@ export class HealthService {
     const watch = { isKnown, status: 0, sentMs: 0 }
     this.#watches.set(call, watch)
     call.onClose(() => this.#watches.delete(call))
-    this.#update(call, watch, this.#status, performance.now())
+    if (this.#isClosed) this.#end(call, watch, performance.now())
+    else this.#update(call, watch, this.#status, performance.now())
+  }
+
+  #end(call: Call, watch: Watch, nowMs: number): void {
+    this.#update(call, watch, ServingStatus.NOT_SERVING, nowMs)
+    call.fail(GrpcStatus.UNAVAILABLE, 'the broker stops')
   }
 
   #update(call: Call, watch: Watch, brokerStatus: number, nowMs: number): void {
@@ -68,7 +81,6 @@ export class HealthService {
       watch.sentMs = nowMs
       call.write({ status })
     }
-    if (this.#isClosed) call.fail(GrpcStatus.UNAVAILABLE, 'the broker stops')
-    else call.connection.keepAlive()
+    call.connection.keepAlive()
   }
 }

@@ -92,7 +92,7 @@ export class MessagingService implements ServiceParts {
   readonly missedChanges: MissedChanges
   readonly spread: SpreadClients = new SpreadClients(this)
   readonly missed = new MissedResponses()
-  readonly waits = new Set<Wait>()
+  readonly waits = new Map<Wait, Call>()
   settings: ServiceSettings
   readonly #callers: Callers
   readonly #health: HealthService
@@ -128,14 +128,28 @@ export class MessagingService implements ServiceParts {
   /** Ends all waits, lets the calls in progress finish, and ends all connections. */
   async close(): Promise<void> {
     this.#isClosing = true
-    for (const wait of this.waits) wait.cancel()
     clearInterval(this.#sweeper)
     this.#health.close()
-    for (const call of this.#telemetryCalls) call.fail(GrpcStatus.UNAVAILABLE, 'the broker stops')
+    this.#endLongCalls(() => true)
     await this.#server.close()
     this.missedChanges.close()
     this.links.close()
     await this.unpacker.close()
+  }
+
+  /** Like {@link close}, for the connections that one slave relays. */
+  drainRelay(relayId: string): void {
+    const isRelayed = ({ peer }: Pick<Call, 'peer'>): boolean => peer.relayId === relayId
+    for (const connection of this.#server.connections) if (isRelayed(connection)) connection.drain()
+    this.#health.endWatches(isRelayed)
+    this.#endLongCalls(isRelayed)
+  }
+
+  #endLongCalls(isChosen: (call: Call) => boolean): void {
+    for (const [wait, call] of this.waits) if (isChosen(call)) wait.cancel()
+    for (const call of this.#telemetryCalls) {
+      if (isChosen(call)) call.fail(GrpcStatus.UNAVAILABLE, 'the broker stops')
+    }
   }
 
   #begin(call: Call): void {

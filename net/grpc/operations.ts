@@ -150,6 +150,8 @@ export interface PeerAddress {
   readonly isEncrypted?: boolean
   /** Whether the client has come to the port of the remoting protocol. */
   readonly isOnBrokerPort?: boolean
+  /** Names the slave that relays the connection. */
+  readonly relayId?: string | undefined
 }
 
 export interface RouteRequest {

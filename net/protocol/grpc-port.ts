@@ -5,6 +5,7 @@
  *     EXCHANGE_GRPC_REPLICAS   a slave and its master tell each other their lists
  *     OPEN_GRPC_RELAY          a broker announces a connection for a client to a master
  *     OPEN_GRPC_SHARD_RELAY    the same between shards, with a proof of their key as the body
+ *     DRAIN_GRPC_RELAY         a slave that stops lets its master finish the relayed calls
  *     FORWARD_GRPC_RECALL      an earlier release passes a recall to the master of the message
  */
 import { isAddress, parseAddress } from '../remoting/address.ts'
@@ -74,7 +75,11 @@ export const OpenGrpcRelayRequestHeader = {
   localPort: required('int32'),
   isEncrypted: withDefault('boolean', false),
   isOnBrokerPort: withDefault('boolean', false),
+  /** Random, and the same for all connections that one slave relays. */
+  relayId: optional('string'),
 } as const
+
+export const DrainGrpcRelayRequestHeader = { relayId: required('string') } as const
 
 export const OpenGrpcRelayResponseHeader = {
   /** 0 when the master serves no gRPC. */

@@ -243,6 +243,7 @@ const PERMISSIONS = {
   [RequestCode.LIST_LIGHT_QUEUES]: 'super',
   [RequestCode.EXCHANGE_GRPC_REPLICAS]: 'super',
   [RequestCode.OPEN_GRPC_RELAY]: 'super',
+  [RequestCode.DRAIN_GRPC_RELAY]: 'super',
   [RequestCode.FORWARD_GRPC_RECALL]: 'super',
   [RequestCode.GET_ALL_MESSAGE_REQUEST_MODE]: 'super',
   [RequestCode.GET_TIMER_CHECK_POINT]: 'super',

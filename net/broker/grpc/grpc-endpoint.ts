@@ -3,7 +3,11 @@ import { once } from 'node:events'
 import { type AddressInfo, createServer, type Socket } from 'node:net'
 import { describeError } from '../../../engine/base/errors.ts'
 import { reportOf } from '../../protocol/group-homes.ts'
-import { GetGrpcPortRequestHeader, GetGrpcPortResponseHeader } from '../../protocol/grpc-port.ts'
+import {
+  DrainGrpcRelayRequestHeader,
+  GetGrpcPortRequestHeader,
+  GetGrpcPortResponseHeader,
+} from '../../protocol/grpc-port.ts'
 import { decodeHeader, encodeHeaderFields } from '../../protocol/header-table.ts'
 import { encodeBody } from '../../protocol/json-shape.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
@@ -65,6 +69,7 @@ export class GrpcEndpoint implements Capability {
       [RequestCode.GET_GRPC_PORT, (request) => this.#tell(request)],
       [RequestCode.GET_GROUP_HOMES, (request) => this.#tellHomes(request)],
       [RequestCode.FORWARD_GRPC_RECALL, (request) => this.#recall(request)],
+      [RequestCode.DRAIN_GRPC_RELAY, (request) => this.#drainRelay(request)],
       ...this.tickets.routes,
       ...(this.replicas?.routes ?? []),
     ]
@@ -141,6 +146,7 @@ export class GrpcEndpoint implements Capability {
     this.#server.close()
     // The connections that waited for it have logged a failure.
     await this.#loading?.catch(() => undefined)
+    await this.#gateway?.relay?.drain()
     await this.#gateway?.service.close()
     await this.layouts.close()
   }
@@ -187,6 +193,12 @@ export class GrpcEndpoint implements Capability {
   async #recall(request: RemotingCommand): Promise<RemotingCommand> {
     const { recallForwarded } = await import('./grpc-recalls.ts')
     return recallForwarded(this.#parts, request)
+  }
+
+  #drainRelay(request: RemotingCommand): RemotingCommand {
+    const { relayId } = decodeHeader(DrainGrpcRelayRequestHeader, request.extFields)
+    this.#gateway?.service.drainRelay(relayId)
+    return createResponse(request, ResponseCode.SUCCESS)
   }
 
   #tell(request: RemotingCommand): RemotingCommand {

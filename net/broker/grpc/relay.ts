@@ -5,12 +5,19 @@
  * The slave sends nothing of its own. A client whose connection is closed that early tries the
  * next address of its route, and its calls wait while it connects.
  */
+import { randomUUID } from 'node:crypto'
 import type { Socket } from 'node:net'
 import { describeError } from '../../../engine/base/errors.ts'
 import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import { performance, sleep } from '../../../engine/base/real-timers.ts'
+import { within } from '../../../engine/base/within.ts'
 import type { PeerAddress } from '../../grpc/operations.ts'
+import { DrainGrpcRelayRequestHeader } from '../../protocol/grpc-port.ts'
+import { encodeHeaderFields } from '../../protocol/header-table.ts'
+import { RequestCode } from '../../protocol/request-code.ts'
+import { ResponseCode } from '../../protocol/response-code.ts'
 import type { ClientSocket } from '../../remoting/client-socket.ts'
+import { createRequest } from '../../remoting/remoting-command.ts'
 import type { GatewayParts } from './gateway-parts.ts'
 import { connectWith } from './grpc-cluster.ts'
 import type { GrpcReplicas } from './grpc-replicas.ts'
@@ -19,16 +26,21 @@ import type { Serve, Tickets } from './tickets.ts'
 /** A connection waits this long for an election. Clients give a call 3 s. */
 const ELECTION_MS = 2000
 const RETRY_MS = 50
+/** The time that the relayed calls get when the slave stops. */
+const DRAIN_MS = 1000
 
-type RelayParts = Pick<GatewayParts, 'config' | 'isLeading' | 'logger' | 'tls'>
+type RelayParts = Pick<GatewayParts, 'client' | 'config' | 'isLeading' | 'logger' | 'tls'>
 
 export class Relay {
   readonly #parts: RelayParts
   readonly #replicas: GrpcReplicas
   readonly #tickets: Tickets
   readonly #log: LimitedLogger
+  readonly #id = randomUUID()
   /** The connections of a slave, each with the address of its master; empty without one. */
   readonly #masters = new Map<ClientSocket, string>()
+  /** Those that the master serves. */
+  readonly #relayed = new Set<ClientSocket>()
 
   constructor(parts: RelayParts, replicas: GrpcReplicas, tickets: Tickets) {
     this.#parts = parts
@@ -49,6 +61,28 @@ export class Relay {
     const { masterAddress } = this.#replicas.member
     for (const [socket, master] of this.#masters) {
       if (isLeading ? master !== '' : master !== masterAddress) socket.destroy()
+    }
+  }
+
+  /**
+   * Lets the master finish the relayed calls, and close their connections. A response that was cut
+   * off would leave its messages invisible, and their FIFO queue locked, for a minute.
+   */
+  async drain(): Promise<void> {
+    const master = this.#replicas.member.masterAddress
+    const sockets = [...this.#relayed].filter((socket) => this.#masters.get(socket) === master)
+    if (sockets.length === 0) return
+    const closed = sockets.map((socket) => new Promise((end) => socket.once('close', end)))
+    const extFields = encodeHeaderFields(DrainGrpcRelayRequestHeader, { relayId: this.#id })
+    const request = createRequest(RequestCode.DRAIN_GRPC_RELAY, { extFields })
+    const untilMs = performance.now() + DRAIN_MS
+    try {
+      const { code } = await this.#parts.client.invoke(master, request, DRAIN_MS)
+      // A master of an earlier release does not know the request.
+      if (code === ResponseCode.SUCCESS)
+        await within(untilMs - performance.now(), Promise.all(closed))
+    } catch (error) {
+      this.#log.warn('drain', `relayed gRPC calls are cut off: ${describeError(error)}`)
     }
   }
 
@@ -94,7 +128,11 @@ export class Relay {
       serve()
       return
     }
-    socket.once('close', () => upstream.destroy())
+    this.#relayed.add(socket)
+    socket.once('close', () => {
+      this.#relayed.delete(socket)
+      upstream.destroy()
+    })
     upstream.once('close', () => socket.end(() => socket.destroy()))
     socket.setTimeout(this.#parts.config.idleMs, () => socket.destroy())
     socket.pipe(upstream).pipe(socket)
@@ -102,7 +140,7 @@ export class Relay {
 
   /** @returns undefined for a master that takes no relayed connections, such as RocketMQ's */
   async #open(master: string, client: PeerAddress): Promise<Socket | undefined> {
-    const ticket = await this.#tickets.request(master, client)
+    const ticket = await this.#tickets.request(master, { ...client, relayId: this.#id })
     return ticket && connectWith(ticket, master, this.#parts.tls)
   }
 }

@@ -17,7 +17,7 @@ export interface ServiceParts extends TelemetryParts {
   readonly spread: SpreadClients
   readonly missed: MissedResponses
   /** All receives in progress. */
-  readonly waits: Set<Wait>
+  readonly waits: Map<Wait, Call>
 }
 
 /** One call, and who has made it. */

@@ -209,7 +209,7 @@ async function receive(
 ): Promise<Received> {
   const wait = new Wait()
   const ofClient = clients.find(context)?.waits.add(wait)
-  waits.add(wait)
+  waits.set(wait, context.call)
   context.call.onClose(() => wait.cancel())
   try {
     return await broker.receive(context.caller, request, wait)

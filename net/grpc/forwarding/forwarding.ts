@@ -115,7 +115,7 @@ export function forward(
   if (wait !== undefined) {
     if (!call.connection.account.mayRead) throw new StatusError(UNREAD.code, UNREAD.message)
     parts.spread.noteBroker(context, owner)
-    parts.waits.add(wait)
+    parts.waits.set(wait, call)
   }
   const onOutcome = (outcome: Buffer[] | string) => {
     if (wait !== undefined) parts.waits.delete(wait)

@@ -7,7 +7,7 @@ import { RequestCode } from '../../../net/protocol/request-code.ts'
 import { BrokerGroup } from '../../helpers/broker-group.ts'
 import type { Fields } from '../../helpers/request-of.ts'
 import { createGroup, createTopic } from './broker-setup.ts'
-import { bodiesOf, type Decoded, GrpcClient, responsesOf } from './grpc-client.ts'
+import { bodiesOf, type Decoded, GrpcClient, producerSettings, responsesOf } from './grpc-client.ts'
 
 const OPTIONS = { timeout: 90_000 }
 const NO_WAIT = { longPollingTimeout: {} }
@@ -112,6 +112,26 @@ test(
     }
   },
 )
+
+test('a slave that stops ends its relayed calls with a status', OPTIONS, async () => {
+  await using group = await BrokerGroup.start()
+  const topic = await createTopic(masterOf(group), 'NORMAL')
+  const [stopping, staying] = group.slaves as [string, string]
+  using ended = connect(group, stopping)
+  using kept = connect(group, staying)
+  const [endedReceive, keptReceive] = [ended, kept].map((one) => one.startReceive('G', topic))
+  const telemetry = ended.introduce(producerSettings(topic))
+  await telemetry.next('settings')
+  await kept.route(topic)
+
+  await group.stop(stopping)
+  const [{ status }] = await responsesOf(endedReceive!)
+  expect(status.code).toBe('MESSAGE_NOT_FOUND')
+  expect((await telemetry.ended).details).toBe('the broker stops')
+  await kept.send(topic, 'after')
+  const messages = (await responsesOf(keptReceive!)).flatMap(({ message }) => message ?? [])
+  expect(bodiesOf(messages)).toEqual(['after'])
+})
 
 test(
   'a failover keeps every FIFO delivery and acknowledgement that had its response',
