@@ -6,8 +6,12 @@ import { createInterface } from 'node:readline'
 import { packageRoot } from '../scripts/package-root.ts'
 import { guardedPids, type Program } from './versus/sides/paused-processes.ts'
 
-/** The `agena` command. */
-export const commandLinePath = join(packageRoot, 'dist/net/cli/main.js')
+/** The `agena` command of a built checkout. */
+export function commandLineOf(build: string): string {
+  return join(build, 'dist/net/cli/main.js')
+}
+
+export const commandLinePath = commandLineOf(packageRoot)
 
 /** Running `agena` command that prints a ready line. */
 export class AgenaProgram implements Program {

@@ -1,6 +1,8 @@
 /** The rows that compare CPU time per message: with a FIFO topic, RocketMQ, and another build. */
+
 import { join } from 'node:path'
 import { freePort } from '../../scripts/java/free-ports.ts'
+import { commandLineOf } from '../agena-program.ts'
 import { startJava } from '../versus/sides/java.ts'
 import { threadsMsOf, warmUpUntilSteady } from '../versus/steady-warm-up.ts'
 import { type Channel, CONSUMER_COUNT, FIFO, LITE } from './calls.ts'
@@ -86,7 +88,7 @@ export async function measureGrpc(plan: Plan): Promise<Figures> {
 
 /** Lite topics on this build and on another. */
 export async function measureRelease(plan: Plan): Promise<Figures> {
-  const mainPath = join(plan.release!, 'dist/net/cli/main.js')
+  const mainPath = commandLineOf(plan.release!)
   await using own = await LiteBroker.start(plan.scratch)
   await using release = await LiteBroker.start(plan.scratch, { mainPath })
   await using ownTraffic = await openTraffic(own, LITE)
@@ -110,7 +112,7 @@ export async function measureDisabled(plan: Plan): Promise<Figures> {
 }
 
 async function compareWithRelease(plan: Plan): Promise<Figures> {
-  const mainPath = join(plan.release!, 'dist/net/cli/main.js')
+  const mainPath = commandLineOf(plan.release!)
   await using own = await LiteBroker.start(plan.scratch, { settings: {} })
   await using release = await LiteBroker.start(plan.scratch, { settings: {}, mainPath })
   await using ownTraffic = await openTraffic(own, FIFO)

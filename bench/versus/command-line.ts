@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import process from 'node:process'
 import { parseArgs } from 'node:util'
 import { runTimes, type VersusOptions } from './options.ts'
+import { withReleases } from './releases.ts'
 import type { Row } from './row.ts'
 import { chooseRows } from './rows.ts'
 
@@ -11,6 +12,7 @@ export const optionTexts = `
   --quick             few rows with short rounds
   --thorough          every row with five longer rounds: several hours
   --rows A,B          rows by id or start of the id: send, send-128, e2e-10k (see --thorough --list)
+  --releases DIR,DIR  built checkouts of other releases, which join the rows of brokers
   --rounds N          measurements of each side in each row (3; thorough: 5)
   --duration MS       of a measurement (2000; thorough: 6000; quick: 1500)
   --warmup MS         before each measurement (700; thorough: 1500; quick: 300)
@@ -25,6 +27,7 @@ const runOptions = {
   thorough: { type: 'boolean', default: false },
   continue: { type: 'boolean', default: false },
   rows: { type: 'string', default: '' },
+  releases: { type: 'string', default: '' },
   rounds: { type: 'string' },
   duration: { type: 'string' },
   warmup: { type: 'string' },
@@ -46,7 +49,7 @@ export type VersusArguments = ReturnType<typeof parseVersusArguments>
 export function parseVersusArguments(words: readonly string[], moreOptions = {}) {
   const { values } = parseArgs({ args: [...words], options: { ...runOptions, ...moreOptions } })
   const isQuick = values.quick
-  const names = values.rows.split(',').filter((name) => name !== '')
+  const names = listOf(values.rows)
   const usualRun = values.thorough ? 'thorough' : 'usual'
   const run = isQuick ? 'quick' : usualRun
   const times = runTimes[run]
@@ -62,7 +65,7 @@ export function parseVersusArguments(words: readonly string[], moreOptions = {})
   const javaHeap = values['java-heap']
   return {
     values,
-    rows: chooseRows(names, run),
+    rows: withReleases(chooseRows(names, run), listOf(values.releases)),
     isList: values.list,
     isHelp: values.help,
     isMarkdown: values.markdown,
@@ -80,6 +83,10 @@ export function parseVersusArguments(words: readonly string[], moreOptions = {})
       log: (line) => process.stderr.write(`${clock()}  ${line}\n`),
     }),
   }
+}
+
+function listOf(text: string): string[] {
+  return text.split(',').filter((word) => word !== '')
 }
 
 /** Creates a folder that is removed when the process ends. */

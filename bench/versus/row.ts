@@ -1,11 +1,11 @@
 import { KIB } from '../../engine/base/units.ts'
 import type { MixName } from '../../net/cli/load/mix/mix-names.ts'
 import type { ServerName } from './sides/server.ts'
-import type { SideShape } from './sides/side.ts'
+import type { BacklogDisk, SideShape } from './sides/side.ts'
 
 /**
- * A server, or Agena once more: with `--mix fixed`, without the row's feature or its index, or with
- * a setting of `networkThreads`.
+ * A server, or Agena once more: with `--mix fixed`, without the row's feature or its index, with a
+ * setting of `networkThreads`, or in another release.
  */
 export type Contender =
   | ServerName
@@ -15,7 +15,10 @@ export type Contender =
   | 'Agena, no threads'
   | 'Agena, 2 threads'
   | 'Agena, auto'
+  | Release
   | BacklogControl
+
+export type Release = `Agena ${number}.${string}`
 
 /** The same backlog from the page cache, shorter, not at all, or without a broker. */
 type BacklogControl = 'Agena, in memory' | 'Agena, a tenth' | 'Agena, no catch-up' | 'bare reads'
@@ -54,9 +57,10 @@ export interface SendShape {
 /** 128 B, 256 in flight. */
 export const USUAL_SEND: SendShape = { bodyBytes: 128, batch: 1, connections: 16, inFlight: 16 }
 
-/** Messages of 1 KiB in topics of four queues, among those of another topic. */
+/** Messages in topics of four queues, among those of another topic. */
 export interface BacklogLayout {
   readonly name: string
+  readonly bodyBytes: number
   readonly topicCount: number
   readonly messageCount: number
   /** Their part of the log. */
@@ -79,10 +83,12 @@ export type Work =
   /** Reads of messages that are only on the disk. */
   | {
       readonly kind: 'backlog'
-      readonly disk: NonNullable<SideShape['backlogDisk']>
+      readonly disk: BacklogDisk
       readonly layout: BacklogLayout
-      /** `live` measures other messages, beside pulls at half their top speed. */
-      readonly use: 'pulls' | 'grpc' | 'timers' | 'live'
+      /** `live` measures other messages, beside pulls. */
+      readonly use: 'pulls' | 'pulls from memory' | 'grpc' | 'timers' | 'live'
+      /** For `live`: messages per second of the pulls. @default half their top speed */
+      readonly catchUpRate?: number
       readonly groupCount?: number
       /** For `live`: the arguments of `agena bench`. */
       readonly liveWords?: readonly string[]
@@ -163,6 +169,8 @@ export interface Row
   readonly warmUpShare: number
   /** Rows with the same name share brokers. @default the brokers of the flush mode */
   readonly store?: string
+  /** The built checkouts of the contenders that are releases. */
+  readonly builds?: ReadonlyMap<Contender, string>
 }
 
 export function createRow(id: string, title: string, work: Work, own: Partial<Row>): Row {

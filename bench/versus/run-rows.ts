@@ -63,15 +63,17 @@ export async function* runRows(
 
 /** The server of a contender. Controls with another load run on the broker that they control. */
 export function planOf(
-  { level, protection, copies, hasMetrics, store, work }: Row,
+  { level, protection, copies, hasMetrics, store, work, builds }: Row,
   contender: Contender,
 ): ServerPlan {
   if (contender === 'Redis' || contender === 'Kafka') return { name: contender }
   if (contender === 'minimal server') return { name: contender, isLogging: work.kind === 'send' }
   const plain = { name: 'Agena', flush: level === 'sync' ? 'sync' : 'async', store } as const
   if (contender === 'Agena, plain send' || work.kind === 'client') return plain
+  const build = builds?.get(contender)
   return {
     ...plain,
+    ...(build !== undefined && { build }),
     ...(contender === 'RocketMQ' && { name: contender }),
     ...(contender === 'Agena, index off' && { isIndexed: false }),
     ...(contender === 'Agena, no threads' && { networkThreads: 0 }),

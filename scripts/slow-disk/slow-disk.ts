@@ -3,8 +3,8 @@
  *
  *     ext4 ── loop device ── slow-file.c (FUSE) ── sparse image
  *
- * Up to 64 requests overlap. Unlike a cloud volume, it limits neither requests nor bytes per
- * second, and takes CPU time of this machine.
+ * Up to 64 requests overlap. Unlike a cloud volume, it limits only the rates of reads, and takes CPU
+ * time of this machine.
  */
 import { execFileSync, spawnSync } from 'node:child_process'
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
@@ -17,7 +17,20 @@ const FUSE_HEADERS = '/usr/include/fuse3'
 /** The unit of the kernel's statistics, on any device. */
 const SECTOR_BYTES = 512
 
+/** A read counts once for each 256 KiB. */
+export interface ReadLimits {
+  readonly requestsPerSecond: number
+  readonly bytesPerSecond: number
+}
+
+const UNLIMITED: ReadLimits = {
+  requestsPerSecond: Number.POSITIVE_INFINITY,
+  bytesPerSecond: Number.POSITIVE_INFINITY,
+}
+
 export interface SlowDiskOptions {
+  /** @default none */
+  readonly readLimits?: ReadLimits | undefined
   /** Added to each read, write and flush. @default 1 */
   readonly latencyMs?: number
   /** @default 16 */
@@ -45,14 +58,15 @@ export class SlowDisk implements Disposable {
   readonly #folder: string
   readonly #device: string
 
-  constructor({ latencyMs = 1, gibibytes = 16, parent = tmpdir() }: SlowDiskOptions = {}) {
+  constructor(options: SlowDiskOptions = {}) {
+    const { latencyMs = 1, gibibytes = 16, parent = tmpdir(), readLimits = UNLIMITED } = options
     this.#folder = mkdtempSync(join(parent, 'agena-slow-disk-'))
     this.path = join(this.#folder, 'disk')
     try {
       const image = join(this.#folder, 'image')
       run('truncate', '-s', `${gibibytes}G`, image)
       run('mkfs.ext4', '-q', '-m0', '-b4096', image)
-      this.#device = this.#mount(image, latencyMs)
+      this.#device = this.#mount(image, latencyMs, readLimits)
     } catch (error) {
       this[Symbol.dispose]()
       throw error
@@ -72,13 +86,14 @@ export class SlowDisk implements Disposable {
   }
 
   /** Each layer is detached at once, so that the kernel removes it with the one above it. */
-  #mount(image: string, latencyMs: number): string {
+  #mount(image: string, latencyMs: number, limits: ReadLimits): string {
     const program = join(this.#folder, 'slow-file')
     const file = join(this.#folder, 'slow-image')
     run('cc', '-O2', `-I${FUSE_HEADERS}`, '-o', program, SOURCE, '-lfuse3')
     writeFileSync(file, '')
     mkdirSync(this.path)
-    run(program, image, file, `${Math.round(latencyMs * 1_000)}`)
+    const numbers = [Math.round(latencyMs * 1_000), limits.requestsPerSecond, limits.bytesPerSecond]
+    run(program, image, file, ...numbers.map(String))
     using _file = { [Symbol.dispose]: () => run('umount', '--lazy', file) }
     // Without direct I/O, a loop device makes one request at a time.
     const device = run('losetup', '--direct-io=on', '--find', '--show', file)

@@ -1,17 +1,52 @@
-// slow-file IMAGE MOUNT MICROSECONDS
+// slow-file IMAGE MOUNT MICROSECONDS READS_PER_SECOND READ_BYTES_PER_SECOND
 //
-// Shows IMAGE at the file MOUNT, and delays each read, write and flush. Requests overlap.
+// Shows IMAGE at the file MOUNT, and delays each read, write and flush. Requests overlap. Reads
+// also keep to the two rates, which may be "Infinity".
 // The program returns when it has mounted, and serves in the background until the mount is gone.
 #define FUSE_USE_VERSION 31
 #include <errno.h>
 #include <fcntl.h>
 #include <fuse.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <time.h>
 #include <unistd.h>
+
+// Cloud volumes count a larger request as several.
+#define REQUEST_BYTES (256 * 1024)
+// After a pause, the allowance of this time can be used at once.
+#define BURST_SECONDS 0.02
+
+struct rate {
+  double per_second;
+  // The time until which its allowance is spent.
+  double spent_until;
+};
 
 static int image;
 static useconds_t latency;
+static struct rate reads, read_bytes;
+static pthread_mutex_t rates_lock = PTHREAD_MUTEX_INITIALIZER;
+
+static double larger(double left, double right) { return left > right ? left : right; }
+
+// Returns the seconds from now until the rate allows the amount.
+static double spend(struct rate *rate, double amount, double now) {
+  rate->spent_until = larger(rate->spent_until, now - BURST_SECONDS) + amount / rate->per_second;
+  return rate->spent_until - now;
+}
+
+static useconds_t wait_of_read(size_t count) {
+  struct timespec time;
+  clock_gettime(CLOCK_MONOTONIC, &time);
+  double now = time.tv_sec + time.tv_nsec / 1e9;
+  size_t requests = (count + REQUEST_BYTES - 1) / REQUEST_BYTES;
+  pthread_mutex_lock(&rates_lock);
+  double seconds = larger(spend(&reads, requests, now), spend(&read_bytes, count, now));
+  pthread_mutex_unlock(&rates_lock);
+  return larger(seconds * 1e6, latency);
+}
 
 static int result_of(ssize_t returned) { return returned < 0 ? -errno : returned; }
 
@@ -27,7 +62,7 @@ static int on_getattr(const char *path, struct stat *status, struct fuse_file_in
 
 static int on_read(const char *path, char *bytes, size_t count, off_t at,
                    struct fuse_file_info *file) {
-  usleep(latency);
+  usleep(wait_of_read(count));
   return result_of(pread(image, bytes, count, at));
 }
 
@@ -44,8 +79,8 @@ static int on_fsync(const char *path, int is_data_only, struct fuse_file_info *f
 }
 
 int main(int count, char **words) {
-  if (count != 4) {
-    fputs("usage: slow-file IMAGE MOUNT MICROSECONDS\n", stderr);
+  if (count != 6) {
+    fputs("usage: slow-file IMAGE MOUNT MICROSECONDS READS_PER_SECOND READ_BYTES_PER_SECOND\n", stderr);
     return 2;
   }
   if ((image = open(words[1], O_RDWR)) < 0) {
@@ -53,6 +88,8 @@ int main(int count, char **words) {
     return 1;
   }
   latency = atoi(words[3]);
+  reads.per_second = atof(words[4]);
+  read_bytes.per_second = atof(words[5]);
   struct fuse_operations operations = {
       .init = on_init, .getattr = on_getattr, .read = on_read, .write = on_write, .fsync = on_fsync};
   char *options[] = {words[0], "-o", "max_threads=64", words[2]};

@@ -57,7 +57,7 @@ export async function measureBacklog(
   side: Side,
   options: VersusOptions,
 ): Promise<Sample> {
-  const { layout, use } = work
+  const { layout, use, catchUpRate } = work
   if (use === 'timers') return measureTimers(side, layout)
   const drain = () => (use === 'grpc' ? receiveAll(side, layout) : pullAll(side, layout, work))
   if (written.get(side)?.includes(layout) !== true) {
@@ -69,11 +69,12 @@ export async function measureBacklog(
   }
   const pullTenth = () => pullAll(side, { ...layout, messageCount: layout.messageCount / 10 }, {})
   const { durationMs } = options
+  if (contender === 'Agena, in memory' || use === 'pulls from memory') {
+    await drain()
+    await sleep(WINDOW_IDLE_MS)
+    return measurePasses(side, drain, durationMs / 2, 'memory')
+  }
   switch (contender) {
-    case 'Agena, in memory':
-      await drain()
-      await sleep(WINDOW_IDLE_MS)
-      return measurePasses(side, drain, durationMs / 2, 'memory')
     case 'Agena, a tenth':
       return measurePasses(side, pullTenth, durationMs, 'disk')
     case 'Agena, no catch-up':
@@ -84,6 +85,7 @@ export async function measureBacklog(
     }
     default: {
       if (use !== 'live') return measurePasses(side, drain, durationMs, 'disk')
+      if (catchUpRate !== undefined) return measureBeside(side, work, catchUpRate, options)
       const top = await measurePasses(side, pullTenth, durationMs / 2, 'disk')
       return measureBeside(side, work, top.ratePerSecond! / 2, options)
     }

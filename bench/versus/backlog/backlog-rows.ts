@@ -1,14 +1,31 @@
-/** The rows of consumers that catch up from the disk, each on the local disk and on a slow one. */
-import { type BacklogLayout, BROKERS, createRow, type Row, type WorkOf } from '../row.ts'
+/** The rows of consumers that catch up: from the local disk, a slow one, capped ones and memory. */
+import { alignUp, KIB } from '../../../engine/base/units.ts'
+import {
+  type BacklogLayout,
+  BROKERS,
+  createRow,
+  type Row,
+  sizeName,
+  sizeText,
+  type WorkOf,
+} from '../row.ts'
+import { CAPPED_DISKS, type CappedDisk } from '../sides/side.ts'
+import { QUEUE_COUNT } from './cold-store.ts'
 
 type Use = Omit<WorkOf<'backlog'>, 'kind' | 'disk'>
 type Variant = readonly [id: string, title: string, use: Use, own?: Partial<Row>]
 
-const RARE: BacklogLayout = { name: 'Rare', share: 0.02, messageCount: 12_288, topicCount: 1 }
+const RARE: BacklogLayout = {
+  name: 'Rare',
+  bodyBytes: KIB,
+  share: 0.02,
+  messageCount: 12_288,
+  topicCount: 1,
+}
 const LONG = { ...RARE, name: 'Long', messageCount: 10 * RARE.messageCount }
-const ALONE = { name: 'Alone', share: 1, messageCount: 256_000, topicCount: 1 }
-const TENTH = { name: 'Tenth', share: 0.1, messageCount: 32_000, topicCount: 1 }
-const SPARSE = { name: 'Sparse', share: 0.001, messageCount: 1536, topicCount: 1 }
+const ALONE = { ...RARE, name: 'Alone', share: 1, messageCount: 256_000 }
+const TENTH = { ...RARE, name: 'Tenth', share: 0.1, messageCount: 32_000 }
+const SPARSE = { ...RARE, name: 'Sparse', share: 0.001, messageCount: 1536 }
 const MANY = { ...ALONE, name: 'Many', topicCount: 250 }
 const DUE = { ...RARE, name: 'Due', messageCount: 8192 }
 
@@ -37,13 +54,65 @@ const VARIANTS: readonly Variant[] = [
 
 const BACKLOG_DISKS = { local: 'local disk', slow: '1 ms of latency' } as const
 
-export const backlogRows: readonly Row[] = (['local', 'slow'] as const).flatMap((disk) =>
-  VARIANTS.map(([id, title, use, own]) =>
-    createRow(
-      `backlog-${disk}-${id}`,
-      `backlog, ${BACKLOG_DISKS[disk]}: ${title}`,
-      { kind: 'backlog', disk, ...use },
-      { level: 'read', size: '1 KiB', batch: 32, run: 'thorough', ...own },
+/** A rate that RocketMQ reaches too, and a backlog that lasts 12 s at that rate. */
+const PACED = {
+  ...DELIVERIES,
+  layout: { ...RARE, name: 'Paced', messageCount: 3 * RARE.messageCount },
+  catchUpRate: 3_000,
+} as const
+/** Reading all of a backlog's log takes this long on a capped disk. */
+const CAPPED_SECONDS = 4
+/** A full pull for each queue. */
+const ROUND_COUNT = 128
+
+export const backlogRows: readonly Row[] = [
+  ...(['local', 'slow'] as const).flatMap((disk) => [
+    ...VARIANTS.map(([id, title, use, own]) =>
+      backlogRow(`${disk}-${id}`, `${BACKLOG_DISKS[disk]}: ${title}`, { disk, ...use }, own),
+    ),
+    ...(['async', 'sync'] as const).map((flush) =>
+      backlogRow(
+        `paced-${disk}-${flush}`,
+        `${BACKLOG_DISKS[disk]}: deliveries, ${flush} flush`,
+        { disk, ...PACED },
+        flush === 'sync' ? { level: flush } : {},
+      ),
+    ),
+  ]),
+  ...[ALONE, MANY].map(memoryRow),
+  ...(['3000-iops', '100-iops'] as const).flatMap((disk) =>
+    [KIB, 16 * KIB].flatMap((bodyBytes) =>
+      [2, 20].map((percent) => cappedRow(disk, bodyBytes, percent)),
     ),
   ),
-)
+]
+
+function backlogRow(
+  id: string,
+  title: string,
+  work: Omit<WorkOf<'backlog'>, 'kind'>,
+  own: Partial<Row> = {},
+): Row {
+  const size = sizeText(work.layout.bodyBytes)
+  const common = { level: 'read', size, batch: 32, run: 'thorough' } as const
+  const backlog = { kind: 'backlog', ...work } as const
+  return createRow(`backlog-${id}`, `backlog, ${title}`, backlog, { ...common, ...own })
+}
+
+function memoryRow(layout: BacklogLayout): Row {
+  const queueCount = QUEUE_COUNT * layout.topicCount
+  const work = { disk: 'local', layout, use: 'pulls from memory' } as const
+  const title = `from memory: ${queueCount.toLocaleString('en-US')} queues`
+  return backlogRow(`memory-${queueCount}`, title, work)
+}
+
+function cappedRow(disk: CappedDisk, bodyBytes: number, percent: number): Row {
+  const { bytesPerSecond, requestsPerSecond } = CAPPED_DISKS[disk]
+  const [id, share] = [`${sizeName(bodyBytes)}-${percent}`, percent / 100]
+  const count = (CAPPED_SECONDS * bytesPerSecond * share) / bodyBytes
+  const messageCount = alignUp(count, ROUND_COUNT)
+  const layout = { name: `Capped-${id}`, bodyBytes, share, messageCount, topicCount: 1 }
+  const limits = `${bytesPerSecond / 1e6} MB/s, ${requestsPerSecond.toLocaleString('en-US')} IOPS`
+  const title = `${limits}: ${sizeText(bodyBytes)}, ${percent} % of the log`
+  return backlogRow(`capped-${disk}-${id}`, title, { disk, layout, use: 'pulls' })
+}

@@ -66,7 +66,8 @@ export async function writeBacklog(
     }
   }
   const queues = queuesOf(layout)
-  const [body, other] = [randomBytes(KIB), randomBytes(Math.round(KIB / layout.share) - KIB)]
+  const body = randomBytes(layout.bodyBytes)
+  const other = randomBytes(Math.round(body.length / layout.share) - body.length)
   const prefix = randomBytes(12).toString('hex').toUpperCase()
   const numbers = Array.from({ length: layout.messageCount }).keys()
   const sendAll = async (): Promise<void> => {

@@ -2,6 +2,7 @@
 import { MIB } from '../../../engine/base/units.ts'
 import { ratioOf, type Spread } from '../../../net/cli/bench/statistics.ts'
 import { markdownTable } from '../../../scripts/markdown-table.ts'
+import { backlogRows } from '../backlog/backlog-rows.ts'
 import { type MetricName, metricOf } from '../metrics.ts'
 import { type RowOutcome, valuesOf } from '../outcome.ts'
 import type { Contender } from '../row.ts'
@@ -41,11 +42,20 @@ const TARGETS: readonly Target[] = [
       ...each(['2'], 'ratePerSecond', 'RocketMQ', ['≥', 2]),
       ...each(['2'], 'cpuUs', 'RocketMQ', ['≤', 0.5]),
       ...each([...shares, 'grpc', 'timers'], 'ratePerSecond', 'RocketMQ', ['≥', 1.2]),
+      ...each(['100', '10', 'topics'], 'cpuUs', 'RocketMQ', ['≤', 1]),
       ...each(['2', ...shares], 'loopCpuUs', 'Agena, in memory', ['≤', 3]),
       ...each(['long', 'readers'], 'ratePerSecond', 'Agena, a tenth', ['≥', 1]),
       ...each(['live', 'synced', 'sends', 'flushes'], 'p99Us', 'Agena, no catch-up', ['≤', 2]),
     ]
   }),
+  ...backlogTargets('memory', 'cpuUs', ['Agena 0.5.0'], ['≤', 0.7]),
+  ...backlogTargets('paced', 'p99Us', ['RocketMQ'], ['≤', 1]),
+  ...backlogTargets(
+    'capped',
+    'ratePerSecond',
+    ['RocketMQ', 'Agena 0.4.0', 'Agena 0.5.0'],
+    ['≥', 0.9],
+  ),
   ['pop-128', 'ratePerSecond', 'Agena', 'RocketMQ', ['≥', 5]],
   ['grpc-send', 'cpuUs', 'Agena', 'Agena, plain send', ['≤', 3]],
   ['grpc-send', 'ratePerSecond', 'Agena', 'RocketMQ', ['≥', 8]],
@@ -104,6 +114,17 @@ export function formatTargets(outcomes: readonly RowOutcome[]): string {
   const lines = [...ratios, ...limits].filter((line) => line !== undefined)
   if (lines.length === 0) return ''
   return `\n${markdownTable(['row', 'figure', 'target', 'median (range)', 'verdict'], lines)}\n`
+}
+
+function backlogTargets(
+  family: string,
+  metric: MetricName,
+  divisors: readonly Contender[],
+  bound: Bound,
+): Target[] {
+  return backlogRows
+    .filter(({ id }) => id.startsWith(`backlog-${family}-`))
+    .flatMap(({ id }) => divisors.map((divisor): Target => [id, metric, 'Agena', divisor, bound]))
 }
 
 function lineOf(id: string, what: string, [sign, limit]: Bound, spread: Spread | undefined) {

@@ -1,6 +1,7 @@
 import { join } from 'node:path'
 import { freeBrokerPort, freePort } from '../../../scripts/java/free-ports.ts'
-import { AgenaProgram } from '../../agena-program.ts'
+import { packageRoot } from '../../../scripts/package-root.ts'
+import { AgenaProgram, commandLineOf } from '../../agena-program.ts'
 import { groupOf } from './paused-processes.ts'
 import { brokerSettings, type Side, type SideOptions } from './side.ts'
 
@@ -8,8 +9,10 @@ const LARGE_HOST = `--import=${new URL('../../large-host.js', import.meta.url).h
 
 /** Starts a name server and a broker of Agena, each in a process of its own. */
 export async function startAgena(options: SideOptions, ownSettings: object = {}): Promise<Side> {
-  const { dataDirectory, scratch, protection, networkThreads } = options
-  const nameServerProgram = await AgenaProgram.start(['namesrv', '-p', '0'], scratch)
+  const { dataDirectory, scratch, protection, networkThreads, build = packageRoot } = options
+  const start = (words: readonly string[], nodeOptions: readonly string[] = []) =>
+    AgenaProgram.start(words, scratch, nodeOptions, 'ignore', commandLineOf(build))
+  const nameServerProgram = await start(['namesrv', '-p', '0'])
   const nameServer = nameServerProgram.fact('namesrv')
   const grpcServerPort = options.hasGrpc === true ? await freePort() : undefined
   const metricsPort = options.hasMetrics === true ? await freePort() : undefined
@@ -30,18 +33,11 @@ export async function startAgena(options: SideOptions, ownSettings: object = {})
   const place = ['-n', nameServer, '--data', dataDirectory, '--broker-port', String(port)]
   const nodeOptions = networkThreads === 'auto' ? [LARGE_HOST] : []
   const startMs = performance.now()
-  const broker = await AgenaProgram.start(
-    ['broker', ...place, ...setWords(all)],
-    scratch,
-    nodeOptions,
-  )
+  const broker = await start(['broker', ...place, ...setWords(all)], nodeOptions)
   const readyMs = performance.now() - startMs
   const slave = ['broker', '--slave-of', broker.fact('broker'), '--data', join(scratch, 'slave')]
   const slaves = options.copies && [
-    await AgenaProgram.start(
-      [...slave, '--broker-port', '0', ...setWords(protection?.settings)],
-      scratch,
-    ),
+    await start([...slave, '--broker-port', '0', ...setWords(protection?.settings)]),
   ]
   return {
     name: 'Agena',

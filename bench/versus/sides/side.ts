@@ -1,3 +1,4 @@
+import type { ReadLimits } from '../../../scripts/slow-disk/slow-disk.ts'
 import type { Protection, ProtectionName } from './protection.ts'
 import type { Server } from './server.ts'
 
@@ -27,13 +28,26 @@ export interface SideOptions extends Omit<SideShape, 'protection'> {
   readonly scratch: string
 }
 
+/** Disks with 1 ms of latency, and the limits of two usual cloud volumes. */
+export const CAPPED_DISKS = {
+  '3000-iops': { requestsPerSecond: 3_000, bytesPerSecond: 125_000_000 },
+  '100-iops': { requestsPerSecond: 100, bytesPerSecond: 20_000_000 },
+} as const satisfies Record<string, ReadLimits>
+
+export type CappedDisk = keyof typeof CAPPED_DISKS
+
+/** `slow` has 1 ms of latency, and no limits. */
+export type BacklogDisk = 'local' | 'slow' | CappedDisk
+
 /** The settings in which brokers of the comparison differ. */
 export interface SideShape {
   readonly flush: 'async' | 'sync'
   /** Size of the commit log's files. @default 1 GiB */
   readonly segmentBytes?: number | undefined
-  /** For backlogs. `slow` has 1 ms of latency. Agena hashes no segments, which would load them. */
-  readonly backlogDisk?: 'local' | 'slow'
+  /** For backlogs. Agena hashes no segments, which would load them. */
+  readonly backlogDisk?: BacklogDisk
+  /** Only for Agena: the folder of a built checkout. @default this one */
+  readonly build?: string
   /** Whether messages can be looked up by key. @default true */
   readonly isIndexed?: boolean
   /** RocketMQ's broker then runs in Apache's proxy (local mode). @default false */

@@ -16,7 +16,7 @@ import { startAgena } from './agena.ts'
 import { startJava } from './java.ts'
 import { createProtection, type Protection } from './protection.ts'
 import { NotInstalledError, type ServerName } from './server.ts'
-import type { Side, SideName, SideShape } from './side.ts'
+import { type BacklogDisk, CAPPED_DISKS, type Side, type SideName, type SideShape } from './side.ts'
 
 /** The loads of a warm-up, in which the brokers compile their code. */
 const WARM_UP = [
@@ -39,7 +39,7 @@ export async function startSide(
   log(`${name} starts with ${JSON.stringify(shape)}`)
   const scratch = join(directory, name)
   const protection = shape.protection && createProtection(shape.protection, scratch)
-  const disk = shape.backlogDisk === 'slow' ? mountSlowDisk() : undefined
+  const disk = mountDisk(shape.backlogDisk)
   const dataDirectory = join(disk?.path ?? scratch, 'store')
   const options = { ...shape, protection, dataDirectory, scratch }
   const side = await (name === 'RocketMQ' ? startJava(options, javaHeap) : startAgena(options))
@@ -50,10 +50,12 @@ export async function startSide(
 }
 
 /** Its image is in memory, so that the real disk adds nothing to the latency. */
-function mountSlowDisk(): SlowDisk {
+function mountDisk(kind: BacklogDisk = 'local'): SlowDisk | undefined {
+  if (kind === 'local') return undefined
   const why = whyNoSlowDisk()
   if (why !== '') throw new NotInstalledError(`no disk with latency${why}`)
-  const disk = new SlowDisk({ gibibytes: 64, parent: '/dev/shm' })
+  const readLimits = kind === 'slow' ? undefined : CAPPED_DISKS[kind]
+  const disk = new SlowDisk({ gibibytes: 64, parent: '/dev/shm', readLimits })
   process.once('exit', () => disk[Symbol.dispose]())
   return disk
 }

@@ -1,11 +1,13 @@
 /** Tests the list of rows. The options of `agena bench` parse the arguments of each load. */
 
+import { resolve } from 'node:path'
 import { assert, describe, expect, test } from 'vitest'
 import { parseVersusArguments } from '../../../bench/versus/command-line.ts'
 import { BROKERS, type Row } from '../../../bench/versus/row.ts'
 import { chooseRows, rows } from '../../../bench/versus/rows.ts'
 import { loadOf, planOf } from '../../../bench/versus/run-rows.ts'
 import { benchCommand } from '../../../net/cli/commands/bench.ts'
+import { packageRoot } from '../../../scripts/package-root.ts'
 
 describe('the rows', () => {
   test('have different ids', () => {
@@ -86,6 +88,17 @@ describe('the command line', () => {
   test('keeps a run of a few rows out of the results of the manual', () => {
     expect(parseVersusArguments([]).name).toBe('versus')
     expect(parseVersusArguments(['--rows', 'tls']).name).toBe('rows')
+  })
+
+  test('adds releases to the rows of brokers, on servers of their own', () => {
+    const words = ['--rows', 'start-empty,backlog-memory-4', '--releases', packageRoot]
+    const [start, pulls] = parseVersusArguments(words).rows as [Row, Row]
+    expect(start.contenders).toEqual(BROKERS)
+    expect(pulls.contenders).toEqual([...BROKERS, expect.stringMatching(/^Agena \d+\.\d+\.\d+/)])
+    const own = planOf(pulls, 'Agena')
+    expect(own).not.toHaveProperty('build')
+    expect(planOf(pulls, pulls.contenders[2]!)).toEqual({ ...own, build: resolve(packageRoot) })
+    expect(() => parseVersusArguments(['--releases', 'missing'])).toThrowError('--releases missing')
   })
 
   test('rejects an invalid number', () => {
