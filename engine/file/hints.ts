@@ -7,7 +7,6 @@
  *                         for a file that the process may not write; sandboxes forbid it
  *   preadv2(RWF_NOWAIT)   from Linux 4.14, on some file systems; 0 before the end on 5.9 and 5.10
  *   MADV_POPULATE_READ    from Linux 5.14
- *   MADV_HUGEPAGE         reads ahead from Linux 5.18, in huge pages on XFS; on ext4 from 6.16
  *   process_madvise       see `mapped-ranges.ts`
  *   other advice          may be ignored, in whole or in part
  *
@@ -18,20 +17,13 @@
 import { fstatSync } from 'node:fs'
 import { constants } from 'node:os'
 import { assert } from '../base/assert.ts'
-import { alignDown, alignUp, KIB, MIB, PAGE_BYTES } from '../base/units.ts'
+import { alignDown, KIB } from '../base/units.ts'
 import { fileAccess } from './file-access.ts'
 import { addressOf, libc } from './libc.ts'
 
 const MADV_RANDOM = 1
 const MADV_DONTNEED = 4
-const MADV_HUGEPAGE = 14
 export const MADV_POPULATE_READ = 22
-const PROT_READ = 0x1
-const MAP_SHARED = 0x01
-const MAP_FAILED = -1
-const HUGE_PAGE_BYTES = 2 * MIB
-/** A fault in a mapping with huge pages reads its own, and the next one. */
-export const SWEEP_BYTES = 2 * HUGE_PAGE_BYTES
 const SYNC_FILE_RANGE_WRITE = 0x2
 const POSIX_FADV_RANDOM = 1
 const POSIX_FADV_WILLNEED = 3
@@ -162,31 +154,6 @@ export function announceRead(fd: number, start: number, lengthBytes: number): vo
   for (let at = alignDown(start, pageBytes); at < end; at += ADVISED_BYTES_MAX) {
     fadvise(fd, at, Math.min(end - at, ADVISED_BYTES_MAX), POSIX_FADV_WILLNEED)
   }
-}
-
-/**
- * Advice to read {@link SWEEP_BYTES} from a multiple of that size in huge pages, which takes a
- * fifteenth of the CPU time of {@link announceRead}. It waits for the first half. Writes to huge
- * pages are slow, so use it only for bytes that stay as they are.
- */
-export function sweep(fd: number, start: number): void {
-  const { madvise, mmap, munmap, pageBytes } = libc()
-  if (pageBytes !== PAGE_BYTES) return
-  const address = Number(mmap(0, SWEEP_BYTES, PROT_READ, MAP_SHARED, fd, start))
-  if (address === MAP_FAILED) return
-  if (madvise(address, SWEEP_BYTES, MADV_HUGEPAGE) === 0) tryPopulate(address, 1)
-  munmap(address, SWEEP_BYTES)
-}
-
-/**
- * Call it after a failed read. One bad sector fails every read in the huge page of a
- * {@link sweep}, for as long as that is in the page cache.
- */
-export function dropHugePages(fd: number, start: number, lengthBytes: number): void {
-  if (fileAccess() === 'portable') return
-  const first = alignDown(start, HUGE_PAGE_BYTES)
-  const end = alignUp(start + lengthBytes, HUGE_PAGE_BYTES)
-  libc().fadvise(fd, first, end - first, POSIX_FADV_DONTNEED)
 }
 
 /**

@@ -84,22 +84,13 @@ export class DenseBlocks {
     }
   }
 
-  /** Whether an extent is in a long run, or where one is expected to continue. */
-  isInRun({ file, position }: Extent, nowMs: number): boolean {
-    return this.#runs.some(({ atMs, denseBytes, end, path, start }) => {
-      if (denseBytes < RUN_BYTES_MIN || nowMs - atMs >= this.#validMs || path !== file.path)
-        return false
-      return position >= start && position < end + Math.min(denseBytes, EXPECTED_BYTES_MAX)
-    })
-  }
-
   /** The position of the block around an extent, if it is worth reading, and not taken yet. */
   take(extent: Extent, nowMs: number): number | undefined {
     const block = this.#blockOf(extent, nowMs)
     if (block.takenMs <= nowMs) return undefined
     // The limits may have changed since its last request.
     if (!block.isDense) this.#judge(block, extent, nowMs)
-    if (!block.isDense && !this.isInRun(extent, nowMs)) return undefined
+    if (!block.isDense && !this.#isInRun(extent, nowMs)) return undefined
     block.takenMs = nowMs
     return alignDown(extent.position, BLOCK_BYTES)
   }
@@ -110,21 +101,18 @@ export class DenseBlocks {
     return end <= BLOCK_BYTES && this.#blockOf(extent, nowMs).takenMs <= nowMs
   }
 
-  /** Whether another block was just taken in the aligned range of this size around an extent. */
-  hasTaken({ file, position }: Extent, rangeBytes: number, nowMs: number): boolean {
-    const blocks = this.#byPath.get(file.path)!
-    const start = alignDown(position, rangeBytes)
-    for (let at = start; at < start + rangeBytes; at += BLOCK_BYTES) {
-      const ageMs = nowMs - (blocks.get(at / BLOCK_BYTES)?.takenMs ?? Number.POSITIVE_INFINITY)
-      if (at !== alignDown(position, BLOCK_BYTES) && ageMs >= 0 && ageMs < this.#validMs)
-        return true
-    }
-    return false
-  }
-
   /** A slow disk takes longer to replace the page cache. */
   get #validMs(): number {
     return this.#limits.isFast ? TAKEN_MS : BLOCK_MS
+  }
+
+  /** Whether an extent is in a long run, or where one is expected to continue. */
+  #isInRun({ file, position }: Extent, nowMs: number): boolean {
+    return this.#runs.some(({ atMs, denseBytes, end, path, start }) => {
+      if (denseBytes < RUN_BYTES_MIN || nowMs - atMs >= this.#validMs || path !== file.path)
+        return false
+      return position >= start && position < end + Math.min(denseBytes, EXPECTED_BYTES_MAX)
+    })
   }
 
   #judge(block: Block, extent: Extent, nowMs: number): void {

@@ -17,7 +17,7 @@ const REQUEST_BYTES_MIN = 32 * KIB
 const REQUEST_BYTES_MAX = 256 * KIB
 /** The bandwidth of a usual volume, until a sample tells. */
 const USUAL_BYTES_PER_MS = 125_000
-/** Below this, the CPU time of the kernel's reads does not matter. */
+/** Below this, a disk takes long to replace the page cache. */
 const FAST_BYTES_PER_MS = 200_000
 /** A sample has so much waiting, and either so many requests or so many bytes. */
 const SAMPLE_MS = 100

@@ -7,8 +7,7 @@
  */
 import { describeError, systemErrorCode } from '../../engine/base/errors.ts'
 import { performance } from '../../engine/base/real-timers.ts'
-import { alignDown, KIB } from '../../engine/base/units.ts'
-import { SWEEP_BYTES } from '../../engine/file/hints.ts'
+import { KIB } from '../../engine/base/units.ts'
 import { flawOf } from '../../engine/read/record-check.ts'
 import { BLOCK_BYTES, DenseBlocks } from './dense-blocks.ts'
 import { DiskLimits, IN_FLIGHT_BYTES_MAX, IN_FLIGHT_COUNT_MAX } from './disk-limits.ts'
@@ -64,8 +63,6 @@ export interface Disk {
   close(fd: number): void
   /** Starts to read ranges into the page cache. */
   announce(ranges: readonly DiskRange[]): void
-  /** See `sweep` in `hints.ts`. */
-  sweep(fd: number, position: number): void
   /** Returns when ranges are in memory and mapped. @returns false if that has failed for any */
   map(ranges: readonly DiskRange[]): boolean
   /**
@@ -106,8 +103,6 @@ export class LoadPipeline {
   #inFlightBytes = 0
   #turn: { readonly job: Job; count: number; bytes: number } | undefined
   #wasShort = false
-  /** A sweep reads bytes that nobody may want, so none follows a failure. */
-  #hasFailed = false
 
   constructor(disk: Disk, onReport: (report: LoadReport) => void) {
     this.#disk = disk
@@ -156,10 +151,6 @@ export class LoadPipeline {
       this.#turn = undefined
       if (!isLast) this.#long.push(job)
     }
-    this.#announce()
-  }
-
-  #announce(): void {
     if (this.#unannounced.length === 0) return
     this.#disk.announce(this.#unannounced)
     this.#unannounced = []
@@ -217,24 +208,12 @@ export class LoadPipeline {
     const lengthBytes = extent.lengthBytes + extent.extraBytes
     const block = this.#dense.take(extent, nowMs)
     if (block !== undefined) {
-      this.#sweepAround(fd, extent, nowMs)
       this.#unannounced.push({ fd, mapped, position: block, lengthBytes: BLOCK_BYTES })
     }
     if (block === undefined || !this.#dense.covers(extent, nowMs)) {
       this.#unannounced.push({ fd, mapped, position: extent.position, lengthBytes })
     }
     return block === undefined ? lengthBytes : BLOCK_BYTES
-  }
-
-  /** The block is announced all the same, which costs little for pages that are there. */
-  #sweepAround(fd: number, extent: Extent, nowMs: number): void {
-    const start = alignDown(extent.position, SWEEP_BYTES)
-    const isSettled = start + SWEEP_BYTES <= (extent.file.settledBytes ?? 0)
-    if (!isSettled || !this.#limits.isFast || this.#hasFailed) return
-    if (!this.#dense.isInRun(extent, nowMs) || this.#dense.hasTaken(extent, SWEEP_BYTES, nowMs))
-      return
-    this.#announce()
-    this.#disk.sweep(fd, start)
   }
 
   #complete(request: Request, isMapped: boolean): void {
@@ -246,7 +225,6 @@ export class LoadPipeline {
       if (!isWhole) report.isShort = true
       report.isVerified &&= isWhole && areIntact(extent, extents[index - 1])
     } catch (error) {
-      this.#hasFailed = true
       fail(job, extent, error)
     }
     this.#inFlightCount -= Math.sign(askedBytes)

@@ -21,8 +21,6 @@ export interface FileRanges {
   readonly mapped?: Buffer | undefined
   /** Whether each range is one record of the log. */
   readonly areRecords?: boolean
-  /** No byte before this position is written any more, so huge pages may hold them. @default 0 */
-  readonly settledBytes?: number
 }
 
 /** One request to the disk. */

@@ -6,8 +6,6 @@ import {
   ADVISED_BYTES_MAX,
   announceRead,
   disableReadAhead,
-  dropHugePages,
-  sweep,
   tryPopulate,
 } from '../../engine/file/hints.ts'
 import { MappedRanges } from '../../engine/file/mapped-ranges.ts'
@@ -40,7 +38,6 @@ const disk: Disk = {
     if (ranges.every(isSmall) && listed(ranges)?.announce() === true) return
     for (const { fd, position, lengthBytes } of ranges) announceRead(fd, position, lengthBytes)
   },
-  sweep,
   map(ranges) {
     // The newest ends last, so the thread sleeps once.
     const reversed = ranges.toReversed()
@@ -49,12 +46,7 @@ const disk: Disk = {
   read(range) {
     const { fd, position, lengthBytes } = range
     if (populate(range)) return true
-    try {
-      return readFully(files, fd, scratch, { start: 0, lengthBytes, position }) === lengthBytes
-    } catch (error) {
-      dropHugePages(fd, position, lengthBytes)
-      throw error
-    }
+    return readFully(files, fd, scratch, { start: 0, lengthBytes, position }) === lengthBytes
   },
 }
 
@@ -80,9 +72,9 @@ function add(request: LoadRequest): void {
 
 /** A buffer arrives as a plain array of bytes. */
 function withBuffer(file: FileRanges): FileRanges {
-  const { path, ranges, mapped: view, areRecords = false, settledBytes = 0 } = file
+  const { path, ranges, mapped: view, areRecords = false } = file
   const mapped = view && Buffer.from(view.buffer, view.byteOffset, view.length)
-  return { path, ranges, mapped, areRecords, settledBytes }
+  return { path, ranges, mapped, areRecords }
 }
 
 function work(request: LoadRequest, words: Int32Array): void {

@@ -1,6 +1,5 @@
 /** Where the bytes of the log come from. No reader of the store knows which source it has. */
 import { isSharedArrayBuffer } from 'node:util/types'
-import { SWEEP_BYTES } from '../../engine/file/hints.ts'
 import type { MappedRegion } from '../../engine/file/mapped-region.ts'
 import type { LogSegment } from '../../engine/log/log-segment.ts'
 import type { LogSegments } from '../../engine/log/log-segments.ts'
@@ -11,6 +10,7 @@ import type { ResidentHistory } from '../../engine/read/history-units.ts'
 import type { FlatRanges, LogRange, LogSpan } from '../../engine/read/log-span.ts'
 import type { MappedLog } from '../../engine/read/mapped-log.ts'
 import type { ResidentLog } from '../../engine/read/resident-log.ts'
+import { BLOCK_BYTES } from './dense-blocks.ts'
 import type { FileRanges } from './load-plan.ts'
 import type { LoadFiles } from './loader.ts'
 
@@ -127,11 +127,7 @@ export class MappedSource implements SegmentSource {
           region.retain()
           retained.push(region)
           const mapped = isSharedArrayBuffer(region.bytes.buffer) ? region.bytes : undefined
-          const settledBytes = Math.min(
-            segment.sizeBytes,
-            this.#log.writtenOffset - segment.startOffset,
-          )
-          files.push({ path, ranges: [], mapped, areRecords, settledBytes })
+          files.push({ path, ranges: [], mapped, areRecords })
         }
         files[files.length - 1]!.ranges.push(offset - segment.startOffset, ranges[index + 1]!)
       }
@@ -146,7 +142,7 @@ export class MappedSource implements SegmentSource {
     }
   }
 
-  /** The loader may sweep the log around a range. */
+  /** The loader may read the whole block around a range. */
   #distrust(ranges: FlatRanges): void {
     let [from, to] = [0, 0]
     for (let index = 0; index < ranges.length; index += 2) {
@@ -154,8 +150,8 @@ export class MappedSource implements SegmentSource {
       const end = start + ranges[index + 1]!
       if (start >= from && end <= to) continue
       from = start
-      to = end + SWEEP_BYTES
-      this.#log.distrust(from - SWEEP_BYTES, to - from + 2 * SWEEP_BYTES)
+      to = end + BLOCK_BYTES
+      this.#log.distrust(from - BLOCK_BYTES, to - from + 2 * BLOCK_BYTES)
     }
   }
 }

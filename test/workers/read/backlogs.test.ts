@@ -141,7 +141,6 @@ class Backlog {
         open: startOf,
         close: () => undefined,
         announce: () => undefined,
-        sweep: () => undefined,
         map: () => false,
         read: ({ fd: start, position, lengthBytes }) => {
           for (const page of pagesOf(start + position, lengthBytes)) {

@@ -5,8 +5,7 @@
  */
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { performance } from '../../../engine/base/real-timers.ts'
-import { KIB, MIB, PAGE_BYTES } from '../../../engine/base/units.ts'
-import { SWEEP_BYTES } from '../../../engine/file/hints.ts'
+import { KIB, PAGE_BYTES } from '../../../engine/base/units.ts'
 import { DiskLimits, SAMPLE_VALID_MS } from '../../../workers/read/disk-limits.ts'
 import { type Disk, LoadPipeline } from '../../../workers/read/load-pipeline.ts'
 
@@ -17,10 +16,8 @@ const LIST_COUNT = 32
 class Volume implements Disk {
   nowMs = 1
   readBytes = 0
-  sweeps: number[] = []
   /** The wait of a flush, after the first two seconds. */
   queuedMsMax = 0
-  badPosition = -1
   #freeMs = 0
   readonly #readyMs = new Map<number, number>()
   readonly #limits: { iops: number; bytesPerSecond: number }
@@ -33,6 +30,7 @@ class Volume implements Disk {
 
   open = () => 1
   close = () => undefined
+  read = () => true
 
   announce(ranges: readonly { position: number; lengthBytes: number }[]) {
     for (const range of ranges) {
@@ -48,22 +46,12 @@ class Volume implements Disk {
     if (this.nowMs > 2000) this.queuedMsMax = Math.max(this.queuedMsMax, this.#freeMs - this.nowMs)
   }
 
-  sweep(_: number, position: number) {
-    this.sweeps.push(position)
-    this.announce([{ position, lengthBytes: SWEEP_BYTES }])
-  }
-
   map(ranges: readonly { position: number; lengthBytes: number }[]) {
     this.announce(ranges)
     this.nowMs = Math.max(
       this.nowMs,
       ...ranges.flatMap(pagesOf).map((at) => this.#readyMs.get(at)!),
     )
-    return ranges.every(({ position }) => position !== this.badPosition)
-  }
-
-  read({ position }: { position: number }) {
-    if (position === this.badPosition) throw new Error('bad sector')
     return true
   }
 }
@@ -75,14 +63,14 @@ function pagesOf({ position, lengthBytes }: { position: number; lengthBytes: num
 }
 
 /** Each queue keeps two loads in flight. @returns messages per second in the second half */
-function catchUp(volume: Volume, size: number, share: number, count: number, settledBytes = 0) {
+function catchUp(volume: Volume, size: number, share: number, count: number) {
   const stride = Math.round(size / share)
   const listCount = count / LIST_COUNT
   const request = (id: number) => {
     const first = Math.floor(id / QUEUE_COUNT) * QUEUE_COUNT * LIST_COUNT + (id % QUEUE_COUNT)
     const list = Array.from({ length: LIST_COUNT }, (_, at) => first + at * QUEUE_COUNT)
     const ranges = list.flatMap((number) => [number * stride, size])
-    if (id < listCount) pipeline.add({ id, files: [{ path: 'log', ranges, settledBytes }] })
+    if (id < listCount) pipeline.add({ id, files: [{ path: 'log', ranges }] })
   }
   const endsMs: number[] = []
   const pipeline = new LoadPipeline(volume, ({ id }) => {
@@ -114,25 +102,10 @@ test.each(VOLUMES.flatMap((volume) => BACKLOGS.map((backlog) => [...volume, ...b
   },
 )
 
-test('sweeps a dense backlog on a fast disk, but never bytes that are still written', () => {
-  const volume = new Volume(100_000, 1e9)
-  catchUp(volume, KIB, 0.1, 8192, 50 * MIB)
-  const starts = Array.from({ length: 11 }, (_, at) => (at + 1) * SWEEP_BYTES)
-  expect(volume.sweeps).toEqual(starts)
-})
-
 test('reads only the pages of a sparse backlog on a fast disk', () => {
   const volume = new Volume(100_000, 1e9)
-  catchUp(volume, KIB, 0.02, 4096, 1000 * MIB)
-  expect(volume.sweeps).toEqual([])
+  catchUp(volume, KIB, 0.02, 4096)
   expect(volume.readBytes).toBeLessThanOrEqual(4096 * 2 * PAGE_BYTES)
-})
-
-test('sweeps no more after a failed read', () => {
-  const volume = new Volume(100_000, 1e9)
-  volume.badPosition = 0
-  catchUp(volume, KIB, 0.1, 8192, 1000 * MIB)
-  expect(volume.sweeps).toEqual([])
 })
 
 test('a read that has hung misleads it only until the next sample', () => {

@@ -29,7 +29,6 @@ function run(loads: readonly FileRanges[], badPosition = -1) {
       },
       close: () => void ++closes,
       announce: (ranges) => void seen.announced.push(...ranges.map((one) => one.lengthBytes)),
-      sweep: () => undefined,
       map(ranges) {
         seen.depth = Math.max(seen.depth, seen.announced.length - waitedCount)
         seen.waits += 1
