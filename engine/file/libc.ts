@@ -62,6 +62,7 @@ function bind(koffi: Koffi) {
     address: (view: Uint8Array): bigint => koffi.address(view),
     view: (address: number, bytes: number): ArrayBuffer => koffi.view(BigInt(address), bytes),
     pageBytes: Number(call('int getpagesize()')()),
+    memcpy: call('void memcpy(uintptr_t to, uintptr_t from, size_t length)'),
     mmap: call('intptr_t mmap(uintptr_t at, size_t length, int prot, int flags, int fd, int64_t)'),
     munmap: call('int munmap(uintptr_t address, size_t length)'),
     mincore: call('int mincore(uintptr_t address, size_t length, uintptr_t pages)'),

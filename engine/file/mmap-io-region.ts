@@ -6,7 +6,9 @@
  * so that each mapping of a large file causes a full garbage collection. This is why `shared` is
  * the default.
  */
+
 import { createRequire } from 'node:module'
+import { dropCachedView } from '../base/data-view.ts'
 import { StoreError } from '../base/errors.ts'
 import { alignDown, alignUp, GIB } from '../base/units.ts'
 import { CountedRegion, type RegionProvider } from './mapped-region.ts'
@@ -83,6 +85,7 @@ class MmapIoRegion extends CountedRegion {
 
   /** The mapping ends when the last view is garbage-collected. */
   protected unmap(): void {
+    dropCachedView()
     this.#bytes = Buffer.alloc(0)
   }
 }

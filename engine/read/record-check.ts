@@ -2,9 +2,10 @@
  * Checks a record that was read from the disk against its checksum and its unit. Java checks
  * neither in broker nor client.
  */
+import { cachedViewOf } from '../base/data-view.ts'
 import { equalBytes } from '../base/equal-bytes.ts'
-import { I8_BYTES, I16_BYTES, I64_BYTES, KIB } from '../base/units.ts'
-import { readInt8, readInt16, readInt32, readInt64 } from '../format/big-endian.ts'
+import { HIGH_WORD, I8_BYTES, I16_BYTES, I32_BYTES, I64_BYTES } from '../base/units.ts'
+import { readInt32, readInt64 } from '../format/big-endian.ts'
 import {
   createRecordView,
   RecordVerdict,
@@ -13,7 +14,7 @@ import {
 } from '../format/record-decoder.ts'
 import {
   BODY_AFTER_STORE_HOST,
-  BODY_LENGTH_AFTER_STORE_HOST,
+  BODY_CRC_AT,
   BORN_HOST_AT,
   hostBytes,
   MAGIC_AT,
@@ -28,34 +29,49 @@ import {
 } from '../format/record-format.ts'
 import { BORN_HOST_V6_FLAG, STORE_HOST_V6_FLAG } from '../format/sys-flag.ts'
 import type { ReadableQueue } from '../queue/readable-queue.ts'
-import { ChecksumBuffer } from '../simd/checksum-buffer.ts'
+import type { ChecksumBuffer } from '../simd/checksum-buffer.ts'
 import type { LogSpan } from './log-span.ts'
+import { mappedBodyCrc } from './mapped-crc.ts'
 
 const ALL = { checkCrc: true }
 const STRUCTURE = { checkCrc: false }
 const view = createRecordView()
-/** A copy in linear memory saves time for these sizes. Others are verified where they are. */
-const COPIED_BYTES_MIN = 768
-const COPIED_BYTES_MAX = 16 * KIB
-let copy: ChecksumBuffer | undefined
+const CACHE_LINE_BYTES = 64
+/** Without a use of their bytes, the compiler would drop the reads. */
+const prefetched = new Uint8Array(1)
 
 type RecordBytes = Pick<LogSpan, 'start' | 'lengthBytes'> & { memory: { readonly bytes: Buffer } }
 
+/**
+ * Reads a byte of each cache line that the checks begin with. Done for many records in a row, their
+ * cache misses overlap.
+ */
+export function prefetchRecord(bytes: Buffer, start: number, lengthBytes: number): void {
+  const last = start + lengthBytes - 1
+  const headEnd = Math.min(start + RECORD_MIN_BYTES, last)
+  prefetched[0] = bytes[start]! | bytes[headEnd]! | bytes[Math.max(last - CACHE_LINE_BYTES, start)]!
+}
+
 /** Why the record is corrupt in itself; undefined when its structure and checksum are right. */
 export function flawOf({ memory, start, lengthBytes }: RecordBytes): string | undefined {
-  if (hasIntactCopy(memory.bytes, start, lengthBytes)) return undefined
+  if (isUsualAndIntact(memory.bytes, start, start + lengthBytes)) return undefined
   const verdict = readRecord(memory.bytes, start, start + lengthBytes, view, ALL)
   return verdict === RecordVerdict.WHOLE ? undefined : verdict
 }
 
-function hasIntactCopy(bytes: Buffer, start: number, lengthBytes: number): boolean {
-  if (lengthBytes < COPIED_BYTES_MIN || lengthBytes > COPIED_BYTES_MAX) return false
-  copy ??= new ChecksumBuffer(COPIED_BYTES_MAX + I64_BYTES)
-  const from = bytes.byteOffset + start
-  // V8 copies shared memory byte by byte, unless both sides have the same place in a word.
-  const to = from & (I64_BYTES - 1)
-  copy.bytes.set(new Uint8Array(bytes.buffer, from, lengthBytes), to)
-  return isIntact(copy, to, to + lengthBytes)
+/** Reads only the lengths and the checksum. `readRecord` judges all that this declines. */
+function isUsualAndIntact(bytes: Buffer, start: number, end: number): boolean {
+  if (end - start < RECORD_MIN_BYTES || end > bytes.length) return false
+  const log = cachedViewOf(bytes)
+  if (log.getInt32(start + RECORD_SIZE_AT) !== end - start) return false
+  if (log.getInt32(start + MAGIC_AT) !== RECORD_MAGIC_V1) return false
+  const bodyStart = bodyStartOf(log, start)
+  const bodyEnd = bodyEndOf(log, bodyStart, end)
+  if (bodyEnd < 0) return false
+  const topicEnd = bodyEnd + I8_BYTES + log.getInt8(bodyEnd)
+  if (topicEnd <= bodyEnd || topicEnd + I16_BYTES > end) return false
+  if (topicEnd + I16_BYTES + log.getInt16(topicEnd) !== end) return false
+  return mappedBodyCrc(bytes, bodyStart, bodyEnd) === log.getInt32(start + BODY_CRC_AT)
 }
 
 /** Whether a record without a flaw is the one that its unit describes. */
@@ -64,16 +80,21 @@ export function isRecordOf(
   queue: ReadableQueue | undefined,
   queueOffset: number,
 ): boolean {
-  const log = memory.bytes
-  if (readInt32(log, start + RECORD_SIZE_AT) !== lengthBytes) return false
-  if (readInt64(log, start + PHYSICAL_OFFSET_AT) !== physicalOffset) return false
+  if (lengthBytes < RECORD_MIN_BYTES) return false
+  const log = cachedViewOf(memory.bytes)
+  if (log.getInt32(start + RECORD_SIZE_AT) !== lengthBytes) return false
+  if (int64At(log, start + PHYSICAL_OFFSET_AT) !== physicalOffset) return false
   // The units of a listed queue have checksums.
   if (queue === undefined) return true
-  return (
-    readInt64(log, start + QUEUE_OFFSET_AT) === queueOffset &&
-    readInt32(log, start + QUEUE_ID_AT) === queue.queueId &&
-    hasTopic(log, start, queue.topicBytes)
-  )
+  if (int64At(log, start + QUEUE_OFFSET_AT) !== queueOffset) return false
+  if (log.getInt32(start + QUEUE_ID_AT) !== queue.queueId) return false
+  const bodyEnd = bodyEndOf(log, bodyStartOf(log, start), start + lengthBytes)
+  // Its page may have been read from the disk again since the check.
+  if (bodyEnd < 0) return false
+  const isVersion2 = log.getInt32(start + MAGIC_AT) === RECORD_MAGIC_V2
+  const topicStart = bodyEnd + (isVersion2 ? I16_BYTES : I8_BYTES)
+  const topicBytes = isVersion2 ? log.getInt16(bodyEnd) : log.getInt8(bodyEnd)
+  return equalBytes(memory.bytes, topicStart, topicStart + topicBytes, queue.topicBytes)
 }
 
 export function isIntact(buffer: ChecksumBuffer, start: number, end: number): boolean {
@@ -96,14 +117,20 @@ export function recordBytesAt(bytes: Buffer, at: number, physicalOffset: number)
   return recordBytes < RECORD_MIN_BYTES ? 0 : recordBytes
 }
 
-function hasTopic(log: Buffer, start: number, topic: Buffer): boolean {
-  const sysFlag = readInt32(log, start + SYS_FLAG_AT)
+function bodyStartOf(log: DataView, start: number): number {
+  const sysFlag = log.getInt32(start + SYS_FLAG_AT)
   const bornHostEnd = start + BORN_HOST_AT + hostBytes((sysFlag & BORN_HOST_V6_FLAG) !== 0)
   const storeHostEnd = bornHostEnd + I64_BYTES + hostBytes((sysFlag & STORE_HOST_V6_FLAG) !== 0)
-  const bodyBytes = readInt32(log, storeHostEnd + BODY_LENGTH_AFTER_STORE_HOST)
-  const bodyEnd = storeHostEnd + BODY_AFTER_STORE_HOST + bodyBytes
-  const isVersion2 = readInt32(log, start + MAGIC_AT) === RECORD_MAGIC_V2
-  const topicStart = bodyEnd + (isVersion2 ? I16_BYTES : I8_BYTES)
-  const topicBytes = isVersion2 ? readInt16(log, bodyEnd) : readInt8(log, bodyEnd)
-  return equalBytes(log, topicStart, topicStart + topicBytes, topic)
+  return storeHostEnd + BODY_AFTER_STORE_HOST
+}
+
+/** -1 unless the body ends within the record, and leaves room for the topic's length. */
+function bodyEndOf(log: DataView, bodyStart: number, end: number): number {
+  if (bodyStart > end) return -1
+  const bodyEnd = bodyStart + log.getInt32(bodyStart - I32_BYTES)
+  return bodyEnd >= bodyStart && bodyEnd + I16_BYTES <= end ? bodyEnd : -1
+}
+
+function int64At(log: DataView, at: number): number {
+  return log.getInt32(at) * HIGH_WORD + log.getUint32(at + I32_BYTES)
 }

@@ -32,6 +32,9 @@ export const SCATTERED_CACHED_MS = 16 * CACHED_MS
  */
 const MISSING_MS = 4
 
+/** Among a thousand busy queues, the 32 records of a pull spread over fewer blocks than this. */
+const RUN_BLOCKS_MAX = 64
+
 /**
  * The cached answers for the blocks of a segment. Each is the time until which it is valid:
  * positive when the whole block was in memory, otherwise negative.
@@ -68,11 +71,13 @@ export class ResidentBlocks {
     return true
   }
 
-  /** The end of the block around `start` if all of it is cached as in memory; otherwise `start`. */
+  /** The end of the blocks from `start` on that are cached as in memory; `start` without any. */
   knownEnd(segment: MappedFile, start: number, nowMs: number): number {
-    const block = Math.floor(start / BLOCK_BYTES)
-    const isWhole = this.#answersOf(segment)[block]! > nowMs
-    return isWhole ? Math.min((block + 1) * BLOCK_BYTES, segment.sizeBytes) : start
+    const answers = this.#answersOf(segment)
+    let block = Math.floor(start / BLOCK_BYTES)
+    const end = Math.min(block + RUN_BLOCKS_MAX, answers.length)
+    while (block < end && answers[block]! > nowMs) block += 1
+    return Math.max(start, Math.min(block * BLOCK_BYTES, segment.sizeBytes))
   }
 
   #hasBlock(segment: MappedFile, block: number, writtenOffset: number, nowMs: number): boolean {

@@ -30,7 +30,7 @@ import { isRuledOut, type MessageFilter } from './message-filter.ts'
 import type { QueueRecords, ReadStatus } from './queue-records.ts'
 import { type Load, type ReadWindows, RecordList } from './read-windows.ts'
 import { RecentUnits } from './recent-units.ts'
-import { flawOf, isRecordOf } from './record-check.ts'
+import { flawOf, isRecordOf, prefetchRecord } from './record-check.ts'
 import { fitsLog, RecordsAhead } from './records-ahead.ts'
 import type { ResidentLog } from './resident-log.ts'
 
@@ -398,36 +398,57 @@ export class ResidentReader {
    * @returns their number
    */
   #takeRun(queue: FiledQueue, first: number, request: GetRequest, result: QueueRecords): number {
-    const countMax = Math.min(request.messageCountMax, this.#bounds.countMax)
-    const bytesMax = Math.min(request.bytesMax ?? this.#bounds.bytesMax, this.#bounds.bytesMax)
-    const end = Math.min(this.#unitCount, first + countMax - result.messageCount)
-    let { totalBytes } = result
+    const anchor = this.#anchor
+    if (anchor === undefined) return 0
+    const end = this.#prefetchRun(anchor, first, request, result)
     let index = first
     for (; index < end; index += 1) {
-      const span = this.#nearAnchor(
+      const span = spanBeside(
+        anchor,
         this.#built.physicalOffset(index),
         this.#built.recordBytes(index),
       )
-      if (span === undefined || totalBytes + span.lengthBytes > bytesMax) break
       if (span.physicalOffset < this.#trustedOffset) {
         this.#queueOffset = request.queueOffset + index
         if (this.#flawOf(queue, span) !== undefined) break
       }
-      totalBytes += span.lengthBytes
+      result.totalBytes += span.lengthBytes
       append(result.spans, span)
     }
     result.messageCount += index - first
-    result.totalBytes = totalBytes
     return index - first
+  }
+
+  /** Prefetches the records of a run that need a check. @returns the index after its last unit */
+  #prefetchRun(anchor: LogSpan, first: number, request: GetRequest, result: QueueRecords): number {
+    const countMax = Math.min(request.messageCountMax, this.#bounds.countMax)
+    const bytesMax = Math.min(request.bytesMax ?? this.#bounds.bytesMax, this.#bounds.bytesMax)
+    const end = Math.min(this.#unitCount, first + countMax - result.messageCount)
+    const { bytes } = anchor.memory
+    let { totalBytes } = result
+    for (let index = first; index < end; index += 1) {
+      const physicalOffset = this.#built.physicalOffset(index)
+      const lengthBytes = this.#built.recordBytes(index)
+      totalBytes += lengthBytes
+      if (totalBytes > bytesMax || !this.#isInReach(anchor, physicalOffset, lengthBytes))
+        return index
+      if (physicalOffset >= this.#trustedOffset) continue
+      prefetchRecord(bytes, anchor.start + physicalOffset - anchor.physicalOffset, lengthBytes)
+    }
+    return Math.max(first, end)
   }
 
   /** A record within the anchor's reach needs no look-up: most records of a read are. */
   #nearAnchor(physicalOffset: number, lengthBytes: number): LogSpan | undefined {
     const anchor = this.#anchor
-    if (anchor === undefined || physicalOffset + lengthBytes > this.#reachOffset) return undefined
-    const distance = physicalOffset - anchor.physicalOffset
-    if (distance < 0 || lengthBytes <= 0) return undefined
-    return { physicalOffset, lengthBytes, memory: anchor.memory, start: anchor.start + distance }
+    if (anchor === undefined || !this.#isInReach(anchor, physicalOffset, lengthBytes))
+      return undefined
+    return spanBeside(anchor, physicalOffset, lengthBytes)
+  }
+
+  #isInReach(anchor: LogSpan, physicalOffset: number, lengthBytes: number): boolean {
+    if (physicalOffset < anchor.physicalOffset || lengthBytes <= 0) return false
+    return physicalOffset + lengthBytes <= this.#reachOffset
   }
 
   /** Asks the source for a record, which becomes the anchor. @param load has the record */
@@ -505,6 +526,12 @@ export class ResidentReader {
         : `${units} is corrupt: message ${this.#queueOffset} is beyond the log's end`
     return new StoreError('STORE_RECORD_CORRUPT', message)
   }
+}
+
+/** A later range in the memory of a span. */
+function spanBeside(anchor: LogSpan, physicalOffset: number, lengthBytes: number): LogSpan {
+  const start = anchor.start + physicalOffset - anchor.physicalOffset
+  return { physicalOffset, lengthBytes, memory: anchor.memory, start }
 }
 
 function append(spans: LogSpan[], span: LogSpan): void {

@@ -11,7 +11,7 @@ const BLOCK_BYTES = MIB
 /** Records are longer than a cell, so two records never start in the same one. */
 const CELL_BYTES = 64
 const CELLS_PER_BYTE = 8
-/** Maximum number of blocks, which take 2 KiB each: enough for 2 GiB of the log. */
+/** Blocks take 2 KiB each. One replaces another that is a multiple of 2 GiB away. */
 const BLOCKS_MAX = 2048
 /** Pages can leave memory and be read again unnoticed, so every result expires. */
 export const REMEMBERED_MS = 60_000
@@ -25,10 +25,8 @@ interface Block {
 }
 
 export class VerifiedRecords {
-  /** By block number, oldest first. */
-  readonly #blocks = new Map<number, Block>()
-  /** Consecutive calls are mostly for the same block. */
-  #latest: Block | undefined
+  /** By {@link slotOf}. Empty until the first record is added. */
+  #slots: (Block | undefined)[] = []
 
   /** Whether the record at a physical offset was added and not forgotten. */
   has(physicalOffset: number, nowMs: number): boolean {
@@ -41,11 +39,7 @@ export class VerifiedRecords {
   add(physicalOffset: number, nowMs: number): void {
     const number = blockOf(physicalOffset)
     let block = this.#blockAt(number)
-    if (block === undefined || block.untilMs <= nowMs) {
-      const cells = this.#takeCells(number)
-      block = { number, cells, untilMs: nowMs + REMEMBERED_MS, isEmpty: true }
-      this.#blocks.set(number, block)
-    }
+    if (block === undefined || block.untilMs <= nowMs) block = this.#renew(number, nowMs)
     const cell = cellOf(physicalOffset)
     block.cells[byteOf(cell)]! |= bitOf(cell)
     block.isEmpty = false
@@ -57,18 +51,18 @@ export class VerifiedRecords {
     for (let from = physicalOffset; from < endOffset; ) {
       const number = blockOf(from)
       const to = Math.min(endOffset, (number + 1) * BLOCK_BYTES)
-      this.#blocks.get(number)?.cells.fill(0, byteOf(cellOf(from)), byteOf(cellOf(to - 1)) + 1)
+      this.#blockAt(number)?.cells.fill(0, byteOf(cellOf(from)), byteOf(cellOf(to - 1)) + 1)
       from = to
     }
   }
 
   /** Forgets all records in the blocks that a range touches. */
   forget(physicalOffset: number, lengthBytes: number): void {
-    if (this.#blocks.size === 0) return
+    if (this.#slots.length === 0) return
     const last = blockOf(physicalOffset + lengthBytes - 1)
     for (let number = blockOf(physicalOffset); number <= last; number += 1) {
       // The block stays: when many queues catch up, nearly every record would need a new one.
-      const block = this.#blocks.get(number)
+      const block = this.#blockAt(number)
       if (block === undefined || block.isEmpty) continue
       block.cells.fill(0)
       block.isEmpty = true
@@ -76,22 +70,22 @@ export class VerifiedRecords {
   }
 
   #blockAt(number: number): Block | undefined {
-    if (this.#latest?.number !== number) this.#latest = this.#blocks.get(number)
-    return this.#latest
+    const block = this.#slots[slotOf(number)]
+    return block?.number === number ? block : undefined
   }
 
-  /**
-   * Returns empty cells for a new or expired block. Reuses those of the oldest block when there are
-   * too many.
-   */
-  #takeCells(number: number): Uint8Array {
-    this.#latest = undefined
-    const isFull = this.#blocks.size >= BLOCKS_MAX && !this.#blocks.has(number)
-    const given = isFull ? this.#blocks.keys().next().value! : number
-    const cells = this.#blocks.get(given)?.cells
-    this.#blocks.delete(given)
-    return cells?.fill(0) ?? new Uint8Array(BLOCK_BYTES / CELL_BYTES / CELLS_PER_BYTE)
+  /** Puts an empty block into its slot, with the cells of the one that it replaces. */
+  #renew(number: number, nowMs: number): Block {
+    if (this.#slots.length === 0) this.#slots = Array.from({ length: BLOCKS_MAX })
+    const slot = slotOf(number)
+    const cells =
+      this.#slots[slot]?.cells.fill(0) ?? new Uint8Array(BLOCK_BYTES / CELL_BYTES / CELLS_PER_BYTE)
+    return (this.#slots[slot] = { number, cells, untilMs: nowMs + REMEMBERED_MS, isEmpty: true })
   }
+}
+
+function slotOf(blockNumber: number): number {
+  return blockNumber & (BLOCKS_MAX - 1)
 }
 
 function blockOf(physicalOffset: number): number {

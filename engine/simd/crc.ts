@@ -4,7 +4,7 @@
  */
 
 import { crc32 } from 'node:zlib'
-import { dataViewOf } from '../base/data-view.ts'
+import { cachedViewOf } from '../base/data-view.ts'
 import { I32_BYTES, I64_BYTES } from '../base/units.ts'
 
 /** Java drops the sign bit. */
@@ -23,12 +23,8 @@ const TABLE_LOOP_MAX_BYTES = 640
  */
 export function bodyCrcOf(buffer: Buffer, start: number, end: number): number {
   if (end - start > TABLE_LOOP_MAX_BYTES) return plainBodyCrc(buffer, start, end)
-  if (latest?.buffer !== buffer) latest = { buffer, view: dataViewOf(buffer) }
-  return tableCrc(latest.view, start, end)
+  return tableCrc(cachedViewOf(buffer), start, end)
 }
-
-/** Scans check many records of one buffer, and creating a view takes half as long as a checksum. */
-let latest: { readonly buffer: Buffer; readonly view: DataView } | undefined
 
 /** The plain twin of {@link bodyCrcOf}, and of the checksums in a `ChecksumBuffer`. */
 export function plainBodyCrc(buffer: Buffer, start: number, end: number): number {

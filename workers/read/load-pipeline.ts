@@ -8,7 +8,7 @@
 import { describeError, systemErrorCode } from '../../engine/base/errors.ts'
 import { performance } from '../../engine/base/real-timers.ts'
 import { KIB } from '../../engine/base/units.ts'
-import { flawOf } from '../../engine/read/record-check.ts'
+import { flawOf, prefetchRecord } from '../../engine/read/record-check.ts'
 import { BLOCK_BYTES, DenseBlocks } from './dense-blocks.ts'
 import { DiskLimits, IN_FLIGHT_BYTES_MAX, IN_FLIGHT_COUNT_MAX } from './disk-limits.ts'
 import { type Extent, extentsOf, type FileRanges } from './load-plan.ts'
@@ -251,7 +251,11 @@ function fail({ report }: Job, { file: { path }, position }: Extent, error: unkn
 function areIntact({ file, rangesEnd }: Extent, before: Extent | undefined): boolean {
   const { ranges } = file
   const memory = { bytes: file.mapped! }
-  for (let index = before?.file === file ? before.rangesEnd : 0; index < rangesEnd; index += 2) {
+  const first = before?.file === file ? before.rangesEnd : 0
+  for (let index = first; index < rangesEnd; index += 2) {
+    prefetchRecord(memory.bytes, ranges[index]!, ranges[index + 1]!)
+  }
+  for (let index = first; index < rangesEnd; index += 2) {
     const record = { memory, start: ranges[index]!, lengthBytes: ranges[index + 1]! }
     if (flawOf(record) !== undefined) return false
   }

@@ -47,6 +47,24 @@ describe('the parts of a log in memory', () => {
     ])
   })
 
+  it('are known up to the first block that is missing, not asked about, or outdated', () => {
+    const { segment, hole } = segmentWithout({ from: 2 * BLOCK_BYTES, to: 2 * BLOCK_BYTES + 1 })
+    const blocks = new ResidentBlocks()
+    const ask = (block: number) => blocks.has(segment, block * BLOCK_BYTES, 100, WRITTEN, now)
+    for (const block of [0, 2, 3]) ask(block)
+    expect(blocks.knownEnd(segment, 7, now)).toBe(BLOCK_BYTES)
+    expect(blocks.knownEnd(segment, BLOCK_BYTES + 7, now)).toBe(BLOCK_BYTES + 7)
+    now += CACHED_MS / 2
+    ask(1)
+    expect(blocks.knownEnd(segment, 7, now)).toBe(2 * BLOCK_BYTES)
+    hole.to = 0
+    ask(2)
+    expect(blocks.knownEnd(segment, 7, now)).toBe(SEGMENT_BYTES)
+    now += CACHED_MS / 2
+    expect(blocks.knownEnd(segment, 7, now)).toBe(7)
+    expect(blocks.knownEnd(segment, BLOCK_BYTES, now)).toBe(3 * BLOCK_BYTES)
+  })
+
   it('include data from the disk as soon as it is read', () => {
     const { segment, hole } = segmentWithout({ from: 0, to: SEGMENT_BYTES })
     const blocks = new ResidentBlocks()

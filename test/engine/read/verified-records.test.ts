@@ -32,7 +32,7 @@ it('forgets all of a block when its time is over', () => {
   expect(known).toEqual([500])
 })
 
-it('replaces the oldest block with a new one', () => {
+it('replaces a block with one that is 2 GiB away', () => {
   const records = new VerifiedRecords()
   for (let offset = 0; offset < 2 * GIB; offset += MIB) records.add(offset, NOW_MS)
   expect(records.has(0, NOW_MS)).toBe(true)
