@@ -65,7 +65,7 @@ export class HealthService {
     const watch = { isKnown, status: 0, sentMs: 0 }
     this.#watches.set(call, watch)
     call.onClose(() => this.#watches.delete(call))
-    if (this.#isClosed) this.#end(call, watch, performance.now())
+    if (call.connection.isDraining) this.#end(call, watch, performance.now())
     else this.#update(call, watch, this.#status, performance.now())
   }
 

@@ -96,7 +96,6 @@ export class MessagingService implements ServiceParts {
   settings: ServiceSettings
   readonly #callers: Callers
   readonly #health: HealthService
-  #isClosing = false
   readonly #server: GrpcServer
   readonly #telemetryCalls = new Set<Call>()
   readonly #sweeper = setInterval(() => this.#sweep(), SWEEP_MS).unref()
@@ -127,7 +126,6 @@ export class MessagingService implements ServiceParts {
 
   /** Ends all waits, lets the calls in progress finish, and ends all connections. */
   async close(): Promise<void> {
-    this.#isClosing = true
     clearInterval(this.#sweeper)
     this.#health.close()
     this.#endLongCalls(() => true)
@@ -189,7 +187,7 @@ export class MessagingService implements ServiceParts {
     if (request === undefined) return
     try {
       if (clientId === '') throw new StatusError(Code.CLIENT_ID_REQUIRED, NO_CLIENT_ID)
-      const owner = this.#isClosing ? undefined : ownerOf(this, context, request)
+      const owner = call.connection.isDraining ? undefined : ownerOf(this, context, request)
       if (typeof owner === 'object') {
         void this.#respondAfter(owner, handler, context, call.keep(bytes, start, end))
         return
@@ -223,7 +221,9 @@ export class MessagingService implements ServiceParts {
   }
 
   #serve(handler: Handler, context: CallContext, request: object): ReturnType<Handler> {
-    if (this.#isClosing) throw new StatusError(Code.HA_NOT_AVAILABLE, 'the broker stops')
+    if (context.call.connection.isDraining) {
+      throw new StatusError(Code.HA_NOT_AVAILABLE, 'the broker stops')
+    }
     const { namespaces } = this.broker
     // The scanner of sends has resolved their topic.
     if (!('isScanned' in request)) resolveNames(namespaces, context.call.namespace, request)

@@ -41,6 +41,7 @@ export class Relay {
   readonly #masters = new Map<ClientSocket, string>()
   /** Those that the master serves. */
   readonly #relayed = new Set<ClientSocket>()
+  #isDraining = false
 
   constructor(parts: RelayParts, replicas: GrpcReplicas, tickets: Tickets) {
     this.#parts = parts
@@ -69,6 +70,8 @@ export class Relay {
    * off would leave its messages invisible, and their FIFO queue locked, for a minute.
    */
   async drain(): Promise<void> {
+    if (this.#isDraining) return
+    this.#isDraining = true
     const master = this.#replicas.member.masterAddress
     const sockets = [...this.#relayed].filter((socket) => this.#masters.get(socket) === master)
     if (sockets.length === 0) return
@@ -119,7 +122,8 @@ export class Relay {
     master: string,
     serve: () => void,
   ): void {
-    if (socket.destroyed) {
+    if (socket.destroyed || this.#isDraining) {
+      socket.destroy()
       upstream?.destroy()
       return
     }

@@ -31,6 +31,8 @@ export type GrpcStatus = (typeof GrpcStatus)[keyof typeof GrpcStatus]
 
 /** The connection of a call. Several clients of a process may share it. */
 export interface CallConnection {
+  /** Whether it only finishes its calls, because this broker or a relaying slave stops. */
+  readonly isDraining: boolean
   readonly peer: Peer & PeerAddress
   readonly http2: Http2Connection
   readonly account: Account

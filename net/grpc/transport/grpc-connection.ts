@@ -58,13 +58,13 @@ export class GrpcConnection implements CallConnection, RequestHandler, YieldingC
   readonly http2: Http2Connection
   readonly account: Account
   readMs = 0
+  isDraining = false
   readonly #host: ConnectionHost
   readonly #socket: ClientSocket
   readonly #output: ConnectionOutput
   readonly #watch: TrafficWatch
   readonly #closed = deferred<void>()
   #isPaused = false
-  #isDraining = false
   #isEnded = false
   /** Since the last sweep. */
   #hasDroppedClient = false
@@ -166,7 +166,7 @@ export class GrpcConnection implements CallConnection, RequestHandler, YieldingC
     this.countUnsent()
     if (this.account.mayRead) this.http2.grantWindow()
     this.#host.budget.distribute()
-    if (this.#isDraining && this.http2.isIdle) this.end()
+    if (this.isDraining && this.http2.isIdle) this.end()
   }
 
   onFault(error: unknown): void {
@@ -198,7 +198,7 @@ export class GrpcConnection implements CallConnection, RequestHandler, YieldingC
   /** Takes no new calls, and ends when the open ones have. */
   drain(): void {
     if (this.#isEnded) return
-    this.#isDraining = true
+    this.isDraining = true
     this.http2.goAway()
     this.onReleased()
   }
