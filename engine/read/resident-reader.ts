@@ -45,7 +45,7 @@ const UNITS_MAX = 4096
 const AWAITED_COUNT_MAX = 32
 const NOT_AWAITED = 'it is not in memory'
 /** Java's estimate of what is still in memory (`accessMessageInMemoryMaxRatio`, 40 %). */
-const HOT_BYTES = usableMemory() * 0.4
+const HOT_BYTES = Math.floor(usableMemory() * 0.4)
 
 export interface GetRequest {
   readonly queueOffset: number
@@ -235,7 +235,7 @@ export class ResidentReader {
 
   /** Whether RocketMQ would assume that the record is in memory. */
   isCountedAsHot(physicalOffset: number): boolean {
-    return this.#log.writtenOffset - physicalOffset <= HOT_BYTES
+    return physicalOffset >= this.#hotOffset
   }
 
   /** The segment and the position in it, for a message to the operator. */
@@ -245,6 +245,10 @@ export class ResidentReader {
     const path =
       segments.find(physicalOffset)?.path ?? `the segment at ${physicalOffset - position}`
     return { path, position }
+  }
+
+  get #hotOffset(): number {
+    return this.#log.writtenOffset - HOT_BYTES
   }
 
   /** Reads the units for a request. The queue's kind decides where they are. */
@@ -469,6 +473,8 @@ export class ResidentReader {
     this.#load = load ?? this.#load
     this.#isHot = this.isCountedAsHot(physicalOffset)
     this.#bounds = this.#isHot ? this.#limits().inMemory : this.#limits().onDisk
+    // Later records have other limits.
+    if (!this.#isHot) this.#reachOffset = Math.min(this.#reachOffset, this.#hotOffset)
     return span
   }
 
