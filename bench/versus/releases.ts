@@ -7,10 +7,11 @@ import type { Release, Row, Work } from './row.ts'
 /** The other kinds of rows start brokers of their own, or measure a client. */
 const KINDS: ReadonlySet<Work['kind']> = new Set(['send', 'bench', 'backlog', 'grpc'])
 
-/** @throws {TypeError} for a folder that is no built checkout */
+/** @throws {TypeError} for a folder that is no built checkout, and for two of one version */
 export function withReleases(rows: readonly Row[], folders: readonly string[]): readonly Row[] {
   if (folders.length === 0) return rows
   const builds = new Map(folders.map((folder) => [releaseIn(folder), resolve(folder)]))
+  if (builds.size < folders.length) throw new TypeError('--releases: two have the same version')
   return rows.map((row) => {
     if (!KINDS.has(row.work.kind) || !row.contenders.includes('Agena')) return row
     return { ...row, builds, contenders: [...row.contenders, ...builds.keys()] }
