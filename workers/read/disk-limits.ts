@@ -5,13 +5,16 @@
  */
 import { KIB, MIB } from '../../engine/base/units.ts'
 
-/** Also the most that a flush finds ahead of it in the disk's queue. */
+/** Also the most that a flush finds ahead of it in the queue of a usual disk. */
 export const IN_FLIGHT_COUNT_MAX = 64
 export const IN_FLIGHT_BYTES_MAX = 2 * MIB
 /** A slow disk gets only as many requests as it completes in this time, and at least a few. */
 const IN_FLIGHT_MS = 50
 const IN_FLIGHT_COUNT_MIN = 8
 const IN_FLIGHT_BYTES_MIN = MIB
+/** A disk that reads more in this time gets up to that many bytes, or it would be idle. */
+const DEEP_MS = 8
+const DEEP_BYTES_MAX = 4 * MIB
 /** The CPU time of a request is worth the first number, and volumes split larger ones. */
 const REQUEST_BYTES_MIN = 32 * KIB
 const REQUEST_BYTES_MAX = 256 * KIB
@@ -90,7 +93,8 @@ export class DiskLimits {
     const count = Math.min(this.#requests.last * IN_FLIGHT_MS, SAMPLE_COUNT + this.#endedCount)
     this.inFlightCountMax = clamp(count, IN_FLIGHT_COUNT_MIN, IN_FLIGHT_COUNT_MAX)
     const inFlightBytes = this.#bytes.last * IN_FLIGHT_MS
-    this.inFlightBytesMax = clamp(inFlightBytes, IN_FLIGHT_BYTES_MIN, IN_FLIGHT_BYTES_MAX)
+    const bytesMax = clamp((bytes ?? 0) * DEEP_MS, IN_FLIGHT_BYTES_MAX, DEEP_BYTES_MAX)
+    this.inFlightBytesMax = clamp(inFlightBytes, IN_FLIGHT_BYTES_MIN, bytesMax)
     this.isFast =
       bytes === undefined ? this.requestBytes === REQUEST_BYTES_MIN : bytes >= FAST_BYTES_PER_MS
   }

@@ -5,7 +5,7 @@
  */
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { performance } from '../../../engine/base/real-timers.ts'
-import { KIB, PAGE_BYTES } from '../../../engine/base/units.ts'
+import { KIB, MIB, PAGE_BYTES } from '../../../engine/base/units.ts'
 import { DiskLimits, SAMPLE_VALID_MS } from '../../../workers/read/disk-limits.ts'
 import { type Disk, LoadPipeline } from '../../../workers/read/load-pipeline.ts'
 
@@ -122,6 +122,16 @@ test('so do requests that have found their pages in memory', () => {
   limits.note(1000, 1000 * KIB, 100, 0)
   limits.note(16, 16 * KIB, 160, 160)
   expect(limits.requestBytes).toBe(256 * KIB)
+})
+
+test('only a disk that has shown its speed gets more bytes in flight', () => {
+  const limitAfter = (waitedMs: number, nowMs = 0) => {
+    const limits = new DiskLimits()
+    limits.note(200, 100 * MIB, waitedMs, 0)
+    limits.update(nowMs)
+    return limits.inFlightBytesMax / MIB
+  }
+  expect([limitAfter(100), limitAfter(800), limitAfter(100, SAMPLE_VALID_MS)]).toEqual([4, 2, 2])
 })
 
 test('a sample expires, since large requests would never correct it', () => {

@@ -1,5 +1,6 @@
 /** The requests that the loader's thread makes, and their order. */
-import { expect, it } from 'vitest'
+import { expect, it, onTestFinished, vi } from 'vitest'
+import { performance } from '../../../engine/base/real-timers.ts'
 import { KIB, MIB } from '../../../engine/base/units.ts'
 import { BLOCK_BYTES, DenseBlocks, TAKEN_MS } from '../../../workers/read/dense-blocks.ts'
 import { IN_FLIGHT_BYTES_MAX, IN_FLIGHT_COUNT_MAX } from '../../../workers/read/disk-limits.ts'
@@ -13,6 +14,9 @@ function spread(count: number, stride: number, first = 0, path = 'log'): FileRan
 }
 
 function run(loads: readonly FileRanges[], badPosition = -1) {
+  // A pause of the test would pass for a sample of the disk's speed.
+  const clock = vi.spyOn(performance, 'now').mockReturnValue(1)
+  onTestFinished(() => clock.mockRestore())
   const seen = {
     announced: [] as number[],
     reports: [] as LoadReport[],
