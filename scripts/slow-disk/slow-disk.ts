@@ -3,8 +3,8 @@
  *
  *     ext4 ── loop device ── slow-file.c (FUSE) ── sparse image
  *
- * Up to 64 requests overlap. Unlike a cloud volume, it limits only the rates of reads, and takes CPU
- * time of this machine.
+ * Up to 64 requests overlap. Unlike a cloud volume, it limits only the rates of reads, and takes
+ * CPU time of this machine.
  */
 import { execFileSync, spawnSync } from 'node:child_process'
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
