@@ -20,7 +20,8 @@ test('stored and new messages are delivered, and the offset is committed at clos
   await expect.poll(() => bodies).toEqual(['a', 'b'])
   place.append('c')
   place.broker.append('T', 1, { body: 'd' })
-  await expect.poll(() => bodies).toEqual(['a', 'b', 'c', 'd'])
+  // Two queues have no common order.
+  await expect.poll(() => bodies.toSorted()).toEqual(['a', 'b', 'c', 'd'])
   await place.consumers[0]!.close()
   expect(place.committed()).toBe(3)
   expect(place.broker.committed(GROUP, 'T', 1)).toBe(1)
