@@ -5,7 +5,8 @@
  *   call                  known limits
  *   mincore               no for what ZFS has only in its own cache, and for holes on tmpfs; yes
  *                         for a file that the process may not write; sandboxes forbid it
- *   preadv2(RWF_NOWAIT)   from Linux 4.14, on some file systems; 0 before the end on 5.9 and 5.10
+ *   preadv2(RWF_NOWAIT)   from Linux 4.14, on some file systems; 0 before the end on 5.9 and 5.10;
+ *                         starts no read-ahead on 5.9 and several later kernels
  *   MADV_POPULATE_READ    from Linux 5.14
  *   process_madvise       see `mapped-ranges.ts`
  *   other advice          may be ignored, in whole or in part
@@ -17,7 +18,8 @@
 import { fstatSync } from 'node:fs'
 import { constants } from 'node:os'
 import { assert } from '../base/assert.ts'
-import { alignDown, KIB } from '../base/units.ts'
+import { alignDown, alignUp, KIB, MIB } from '../base/units.ts'
+import { readAheadBytesOf } from './block-device.ts'
 import { fileAccess } from './file-access.ts'
 import { addressOf, libc } from './libc.ts'
 
@@ -26,10 +28,17 @@ const MADV_DONTNEED = 4
 export const MADV_POPULATE_READ = 22
 const SYNC_FILE_RANGE_WRITE = 0x2
 const POSIX_FADV_RANDOM = 1
+const POSIX_FADV_SEQUENTIAL = 2
 const POSIX_FADV_WILLNEED = 3
 const POSIX_FADV_DONTNEED = 4
 /** The kernel may ignore what goes beyond its default read-ahead. */
 export const ADVISED_BYTES_MAX = 128 * KIB
+/** The kernel's window for a sequential reader is twice the disk's read-ahead. */
+const WINDOW_BYTES_MIN = 2 * ADVISED_BYTES_MAX
+const WINDOW_BYTES_MAX = MIB
+/** How far beyond its range {@link driveReadAhead} may read. */
+export const DRIVEN_BYTES_MAX = 2 * WINDOW_BYTES_MAX
+const FOLIO_BYTES_MAX = 2 * MIB
 /** The types of ext4 and XFS. */
 const EXTENT_FILE_SYSTEMS = [0xef53n, 0x5846_5342n]
 const RWF_NOWAIT = 0x8
@@ -154,6 +163,48 @@ export function announceRead(fd: number, start: number, lengthBytes: number): vo
   for (let at = alignDown(start, pageBytes); at < end; at += ADVISED_BYTES_MAX) {
     fadvise(fd, at, Math.min(end - at, ADVISED_BYTES_MAX), POSIX_FADV_WILLNEED)
   }
+}
+
+/** By device: whether its window has a size that {@link driveReadAhead} can use. */
+const drivenDevices = new Map<bigint, boolean>()
+/** Large enough to have a fixed address. */
+const touched = Buffer.allocUnsafeSlow(KIB)
+
+/**
+ * Has the kernel's own read-ahead start on a range, without waiting for it. Unlike
+ * {@link announceRead} that uses large folios, which take a third of the CPU time. It may leave
+ * parts out. It does nothing where the read-ahead is set so high that it would delay flushes.
+ * @param fd has read-ahead turned off, before and after
+ * @param start the pages before it are in the page cache, or on their way
+ */
+export function driveReadAhead(fd: number, start: number, lengthBytes: number): void {
+  if (!canDrive(fstatSync(fd, { bigint: true }).dev)) return
+  libc().fadvise(fd, 0, 0, POSIX_FADV_SEQUENTIAL)
+  // The kernel marks the first or the last page of a window. A read there starts the next window.
+  for (let at = start; at < start + lengthBytes; at += WINDOW_BYTES_MIN) {
+    readCachedBytes(fd, touched, 0, 1, at)
+    readCachedBytes(fd, touched, 0, 1, at + WINDOW_BYTES_MIN - 1)
+  }
+  disableReadAhead(fd)
+}
+
+function canDrive(dev: bigint): boolean {
+  if (!drivenDevices.has(dev)) {
+    const windowBytes = 2 * (readAheadBytesOf(dev) ?? 0)
+    drivenDevices.set(dev, windowBytes >= WINDOW_BYTES_MIN && windowBytes <= WINDOW_BYTES_MAX)
+  }
+  return drivenDevices.get(dev)!
+}
+
+/**
+ * Call it after a failed read. One bad sector fails every read in its folio, for as long as that is
+ * in the page cache. Without read-ahead, the next read gets single pages.
+ */
+export function dropFolios(fd: number, start: number, lengthBytes: number): void {
+  if (fileAccess() === 'portable') return
+  const first = alignDown(start, FOLIO_BYTES_MAX)
+  const end = alignUp(start + lengthBytes, FOLIO_BYTES_MAX)
+  libc().fadvise(fd, first, end - first, POSIX_FADV_DONTNEED)
 }
 
 /**

@@ -7,11 +7,13 @@
  *
  * A block is dense when its requests would cost as much as one for all of it. Readers reach a block
  * one after the other, so the first ones would still get small requests. Therefore a long run of
- * dense blocks is expected to continue for its own length.
+ * dense blocks is expected to continue for its own length. A fast disk sweeps it: it reads the
+ * blocks in the order of the log, several at a time, whoever asks for them.
  */
 import { alignDown, KIB, MIB, PAGE_BYTES } from '../../engine/base/units.ts'
+import { DRIVEN_BYTES_MAX } from '../../engine/file/hints.ts'
 import { CACHED_MS } from '../../engine/read/resident-blocks.ts'
-import type { DiskLimits } from './disk-limits.ts'
+import { type DiskLimits, SWEEP_BYTES_MAX } from './disk-limits.ts'
 import type { Extent } from './load-plan.ts'
 
 export const BLOCK_BYTES = 512 * KIB
@@ -22,6 +24,8 @@ export const TAKEN_MS = 2 * CACHED_MS
 /** A long run has at least the size of the largest usual message. It may skip a few blocks. */
 export const RUN_BYTES_MIN = 4 * MIB
 const HOLE_BYTES_MAX = 4 * BLOCK_BYTES
+/** How far from a wanted range the loader may read. */
+export const REACH_BYTES = SWEEP_BYTES_MAX + DRIVEN_BYTES_MAX
 const EXPECTED_BYTES_MAX = 128 * MIB
 const RUNS_MAX = 16
 const PAGES_PER_WORD = 16
@@ -47,7 +51,8 @@ class Block {
   }
 }
 
-type Limits = Pick<DiskLimits, 'isFast' | 'requestBytes'>
+type Limits = Pick<DiskLimits, 'isFast' | 'requestBytes' | 'sweepBytes'>
+type Range = Pick<Extent, 'position' | 'lengthBytes'>
 
 interface Run {
   readonly path: string
@@ -77,7 +82,7 @@ export class DenseBlocks {
       this.#untilMs = nowMs + BLOCK_MS
     }
     for (const extent of extents) {
-      const block = this.#blockOf(extent, nowMs)
+      const block = this.#blockAt(extent.file.path, extent.position, nowMs)
       if (block.isDense) continue
       block.add(extent)
       this.#judge(block, extent, nowMs)
@@ -86,7 +91,7 @@ export class DenseBlocks {
 
   /** The position of the block around an extent, if it is worth reading, and not taken yet. */
   take(extent: Extent, nowMs: number): number | undefined {
-    const block = this.#blockOf(extent, nowMs)
+    const block = this.#blockAt(extent.file.path, extent.position, nowMs)
     if (block.takenMs <= nowMs) return undefined
     // The limits may have changed since its last request.
     if (!block.isDense) this.#judge(block, extent, nowMs)
@@ -95,10 +100,36 @@ export class DenseBlocks {
     return alignDown(extent.position, BLOCK_BYTES)
   }
 
-  /** Whether an extent lies within a block that was just taken, and so needs no request. */
-  covers(extent: Extent, nowMs: number): boolean {
-    const end = (extent.position % BLOCK_BYTES) + extent.lengthBytes + extent.extraBytes
-    return end <= BLOCK_BYTES && this.#blockOf(extent, nowMs).takenMs <= nowMs
+  /**
+   * Takes the blocks around an extent in a long run: from the last one that was taken before it, to
+   * a little after it.
+   * @returns undefined unless the disk is fast, and such a block is near
+   */
+  sweep(extent: Extent, nowMs: number): Range | undefined {
+    const { path } = extent.file
+    const { sweepBytes } = this.#limits
+    const isTaken = (at: number): boolean => this.#blockAt(path, at, nowMs).takenMs <= nowMs
+    const own = alignDown(extent.position, BLOCK_BYTES)
+    if (sweepBytes === 0 || isTaken(own) || !this.#isInRun(extent, nowMs)) return undefined
+    let position = own
+    for (; position > 0 && !isTaken(position - BLOCK_BYTES); position -= BLOCK_BYTES) {
+      if (own - position >= HOLE_BYTES_MAX) return undefined
+    }
+    let end = position
+    for (; end < own + sweepBytes && !isTaken(end); end += BLOCK_BYTES) {
+      this.#blockAt(path, end, nowMs).takenMs = nowMs
+    }
+    return { position, lengthBytes: end - position }
+  }
+
+  /** Whether an extent lies within blocks that were just taken, and so needs no request. */
+  covers({ file: { path }, position, lengthBytes, extraBytes }: Extent, nowMs: number): boolean {
+    if (this.#blockAt(path, position, nowMs).takenMs > nowMs) return false
+    const last = position + lengthBytes + extraBytes - 1
+    return (
+      last < alignDown(position, BLOCK_BYTES) + BLOCK_BYTES ||
+      this.#blockAt(path, last, nowMs).takenMs <= nowMs
+    )
   }
 
   /** A slow disk takes longer to replace the page cache. */
@@ -136,7 +167,7 @@ export class DenseBlocks {
     this.#runs = [...others, joined].slice(-RUNS_MAX)
   }
 
-  #blockOf({ file: { path }, position }: Extent, nowMs: number): Block {
+  #blockAt(path: string, position: number, nowMs: number): Block {
     let blocks = this.#byPath.get(path)
     if (blocks === undefined) this.#byPath.set(path, (blocks = new Map()))
     const number = Math.floor(position / BLOCK_BYTES)

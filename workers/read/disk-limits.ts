@@ -15,6 +15,7 @@ const IN_FLIGHT_BYTES_MIN = MIB
 /** A disk that reads more in this time gets up to that many bytes, or it would be idle. */
 const DEEP_MS = 8
 const DEEP_BYTES_MAX = 4 * MIB
+export const SWEEP_BYTES_MAX = DEEP_BYTES_MAX / 2
 /** The CPU time of a request is worth the first number, and volumes split larger ones. */
 const REQUEST_BYTES_MIN = 32 * KIB
 const REQUEST_BYTES_MAX = 256 * KIB
@@ -54,9 +55,12 @@ export class DiskLimits {
   inFlightBytesMax = IN_FLIGHT_BYTES_MAX
   /** True unless a sample shows otherwise. */
   isFast = true
+  /** The size of a sweep, see `dense-blocks.ts`; 0 for none. */
+  sweepBytes = 0
   readonly #requests = new Rate()
   readonly #bytes = new Rate()
   #endedCount = 0
+  #hasFailed = false
   #sum = { count: 0, bytes: 0, waitedMs: 0 }
 
   /** Whether so much in flight tells the disk's limits, and not only its latency. */
@@ -83,6 +87,12 @@ export class DiskLimits {
     this.update(nowMs)
   }
 
+  /** A sweep reads bytes that nobody may want, in large units. So none follows a failure. */
+  noteFailure(): void {
+    this.#hasFailed = true
+    this.sweepBytes = 0
+  }
+
   /** Computes the fields from the samples that are still valid. */
   update(nowMs: number): void {
     const requests = this.#requests.at(nowMs) ?? Number.POSITIVE_INFINITY
@@ -97,6 +107,8 @@ export class DiskLimits {
     this.inFlightBytesMax = clamp(inFlightBytes, IN_FLIGHT_BYTES_MIN, bytesMax)
     this.isFast =
       bytes === undefined ? this.requestBytes === REQUEST_BYTES_MIN : bytes >= FAST_BYTES_PER_MS
+    const maySweep = this.isFast && this.#bytes.last >= FAST_BYTES_PER_MS && !this.#hasFailed
+    this.sweepBytes = maySweep ? this.inFlightBytesMax / 2 : 0
   }
 }
 

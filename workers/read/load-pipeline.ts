@@ -63,6 +63,8 @@ export interface Disk {
   close(fd: number): void
   /** Starts to read ranges into the page cache. */
   announce(ranges: readonly DiskRange[]): void
+  /** Like {@link announce}, for a long range that continues what was announced before. */
+  sweep(range: DiskRange): void
   /** Returns when ranges are in memory and mapped. @returns false if that has failed for any */
   map(ranges: readonly DiskRange[]): boolean
   /**
@@ -151,6 +153,10 @@ export class LoadPipeline {
       this.#turn = undefined
       if (!isLast) this.#long.push(job)
     }
+    this.#announce()
+  }
+
+  #announce(): void {
     if (this.#unannounced.length === 0) return
     this.#disk.announce(this.#unannounced)
     this.#unannounced = []
@@ -206,14 +212,26 @@ export class LoadPipeline {
     if (this.#dense.covers(extent, nowMs)) return 0
     const { mapped } = extent.file
     const lengthBytes = extent.lengthBytes + extent.extraBytes
-    const block = this.#dense.take(extent, nowMs)
-    if (block !== undefined) {
-      this.#unannounced.push({ fd, mapped, position: block, lengthBytes: BLOCK_BYTES })
-    }
-    if (block === undefined || !this.#dense.covers(extent, nowMs)) {
+    const takenBytes = this.#askForBlocks(fd, extent, nowMs)
+    if (takenBytes === 0 || !this.#dense.covers(extent, nowMs)) {
       this.#unannounced.push({ fd, mapped, position: extent.position, lengthBytes })
     }
-    return block === undefined ? lengthBytes : BLOCK_BYTES
+    return takenBytes === 0 ? lengthBytes : takenBytes
+  }
+
+  /** @returns the size of the whole blocks that are read for an extent */
+  #askForBlocks(fd: number, extent: Extent, nowMs: number): number {
+    const { mapped } = extent.file
+    const swept = this.#dense.sweep(extent, nowMs)
+    if (swept !== undefined) {
+      this.#announce()
+      this.#disk.sweep({ fd, mapped, ...swept })
+      return swept.lengthBytes
+    }
+    const position = this.#dense.take(extent, nowMs)
+    if (position === undefined) return 0
+    this.#unannounced.push({ fd, mapped, position, lengthBytes: BLOCK_BYTES })
+    return BLOCK_BYTES
   }
 
   #complete(request: Request, isMapped: boolean): void {
@@ -225,6 +243,7 @@ export class LoadPipeline {
       if (!isWhole) report.isShort = true
       report.isVerified &&= isWhole && areIntact(extent, extents[index - 1])
     } catch (error) {
+      this.#limits.noteFailure()
       fail(job, extent, error)
     }
     this.#inFlightCount -= Math.sign(askedBytes)

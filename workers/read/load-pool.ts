@@ -10,7 +10,7 @@ import { StoreError } from '../../engine/base/errors.ts'
 import { performance } from '../../engine/base/real-timers.ts'
 import { alignDown, alignUp, PAGE_BYTES } from '../../engine/base/units.ts'
 import type { ColdRange } from '../../engine/file/cold-range.ts'
-import { disableReadAhead } from '../../engine/file/hints.ts'
+import { disableReadAhead, dropFolios } from '../../engine/file/hints.ts'
 import { EXTENT_BYTES_MAX, type Extent } from './load-plan.ts'
 
 /** One thread of the pool stays free for flushes and name look-ups. */
@@ -140,6 +140,9 @@ async function readRange(range: ColdRange, target: Buffer): Promise<boolean> {
       done += bytesRead
     }
     return true
+  } catch (error) {
+    dropFolios(fd, position, lengthBytes)
+    throw error
   } finally {
     closeSync(fd)
   }

@@ -6,6 +6,8 @@ import {
   ADVISED_BYTES_MAX,
   announceRead,
   disableReadAhead,
+  driveReadAhead,
+  dropFolios,
   tryPopulate,
 } from '../../engine/file/hints.ts'
 import { MappedRanges } from '../../engine/file/mapped-ranges.ts'
@@ -38,6 +40,11 @@ const disk: Disk = {
     if (ranges.every(isSmall) && listed(ranges)?.announce() === true) return
     for (const { fd, position, lengthBytes } of ranges) announceRead(fd, position, lengthBytes)
   },
+  sweep({ fd, position, lengthBytes }) {
+    driveReadAhead(fd, position, lengthBytes)
+    // This takes a moment where the kernel has already started.
+    announceRead(fd, position, lengthBytes)
+  },
   map(ranges) {
     // The newest ends last, so the thread sleeps once.
     const reversed = ranges.toReversed()
@@ -46,7 +53,12 @@ const disk: Disk = {
   read(range) {
     const { fd, position, lengthBytes } = range
     if (populate(range)) return true
-    return readFully(files, fd, scratch, { start: 0, lengthBytes, position }) === lengthBytes
+    try {
+      return readFully(files, fd, scratch, { start: 0, lengthBytes, position }) === lengthBytes
+    } catch (error) {
+      dropFolios(fd, position, lengthBytes)
+      throw error
+    }
   },
 }
 

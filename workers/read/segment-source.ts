@@ -10,7 +10,7 @@ import type { ResidentHistory } from '../../engine/read/history-units.ts'
 import type { FlatRanges, LogRange, LogSpan } from '../../engine/read/log-span.ts'
 import type { MappedLog } from '../../engine/read/mapped-log.ts'
 import type { ResidentLog } from '../../engine/read/resident-log.ts'
-import { BLOCK_BYTES } from './dense-blocks.ts'
+import { REACH_BYTES } from './dense-blocks.ts'
 import type { FileRanges } from './load-plan.ts'
 import type { LoadFiles } from './loader.ts'
 
@@ -142,7 +142,7 @@ export class MappedSource implements SegmentSource {
     }
   }
 
-  /** The loader may read the whole block around a range. */
+  /** The loader may read the log around a range. */
   #distrust(ranges: FlatRanges): void {
     let [from, to] = [0, 0]
     for (let index = 0; index < ranges.length; index += 2) {
@@ -150,8 +150,8 @@ export class MappedSource implements SegmentSource {
       const end = start + ranges[index + 1]!
       if (start >= from && end <= to) continue
       from = start
-      to = end + BLOCK_BYTES
-      this.#log.distrust(from - BLOCK_BYTES, to - from + 2 * BLOCK_BYTES)
+      to = end + REACH_BYTES
+      this.#log.distrust(from - REACH_BYTES, to - from + 2 * REACH_BYTES)
     }
   }
 }

@@ -1,5 +1,6 @@
-import { existsSync, readFileSync, realpathSync, statSync } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { readFileSync, statSync } from 'node:fs'
+import { join } from 'node:path'
+import { diskFolderOf } from '../../../engine/file/block-device.ts'
 
 /** The work of a disk since the construction of a {@link DiskAccount}. */
 export interface DiskFigures {
@@ -56,19 +57,6 @@ export function diskReadsOf(directory: string): { requests: number; bytes: numbe
 
 /** Only the disk itself counts flushes, not the partition on it. */
 function statPathOf(directory: string): string | undefined {
-  const { dev } = statSync(directory, { bigint: true })
-  const link = `/sys/dev/block/${majorOf(dev)}:${minorOf(dev)}`
-  if (!existsSync(link)) return undefined
-  const device = realpathSync(link)
-  const disk = existsSync(join(device, 'partition')) ? dirname(device) : device
-  return join(disk, 'stat')
-}
-
-/** The C library's `gnu_dev_major`: 12 bits of the device number, and 20 higher ones. */
-function majorOf(dev: bigint): bigint {
-  return ((dev >> 8n) & 0xfffn) | ((dev >> 32n) & 0xfffff000n)
-}
-
-function minorOf(dev: bigint): bigint {
-  return (dev & 0xffn) | ((dev >> 12n) & 0xffffff00n)
+  const folder = diskFolderOf(statSync(directory, { bigint: true }).dev)
+  return folder && join(folder, 'stat')
 }

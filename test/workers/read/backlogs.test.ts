@@ -141,6 +141,7 @@ class Backlog {
         open: startOf,
         close: () => undefined,
         announce: () => undefined,
+        sweep: () => undefined,
         map: () => false,
         read: ({ fd: start, position, lengthBytes }) => {
           for (const page of pagesOf(start + position, lengthBytes)) {

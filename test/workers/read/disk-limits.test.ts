@@ -16,6 +16,8 @@ const LIST_COUNT = 32
 class Volume implements Disk {
   nowMs = 1
   readBytes = 0
+  sweptBytes = 0
+  badPosition = -1
   /** The wait of a flush, after the first two seconds. */
   queuedMsMax = 0
   #freeMs = 0
@@ -30,7 +32,6 @@ class Volume implements Disk {
 
   open = () => 1
   close = () => undefined
-  read = () => true
 
   announce(ranges: readonly { position: number; lengthBytes: number }[]) {
     for (const range of ranges) {
@@ -46,13 +47,25 @@ class Volume implements Disk {
     if (this.nowMs > 2000) this.queuedMsMax = Math.max(this.queuedMsMax, this.#freeMs - this.nowMs)
   }
 
+  sweep(range: { position: number; lengthBytes: number }) {
+    const isSequel = this.#readyMs.has(range.position / PAGE_BYTES - 1) || range.position === 0
+    expect([isSequel, this.#readyMs.has(pagesOf(range).at(-1)!)]).toEqual([true, false])
+    this.sweptBytes += range.lengthBytes
+    this.announce([range])
+  }
+
+  read({ position }: { position: number }) {
+    if (position === this.badPosition) throw new Error('bad sector')
+    return true
+  }
+
   map(ranges: readonly { position: number; lengthBytes: number }[]) {
     this.announce(ranges)
     this.nowMs = Math.max(
       this.nowMs,
       ...ranges.flatMap(pagesOf).map((at) => this.#readyMs.get(at)!),
     )
-    return true
+    return ranges.every(({ position }) => position !== this.badPosition)
   }
 }
 
@@ -106,6 +119,26 @@ test('reads only the pages of a sparse backlog on a fast disk', () => {
   const volume = new Volume(100_000, 1e9)
   catchUp(volume, KIB, 0.02, 4096)
   expect(volume.readBytes).toBeLessThanOrEqual(4096 * 2 * PAGE_BYTES)
+})
+
+test('sweeps a dense backlog on a fast disk, in the order of the log', () => {
+  const volume = new Volume(100_000, 1e9)
+  catchUp(volume, KIB, 0.1, 8192)
+  expect(volume.sweptBytes / volume.readBytes).toBeGreaterThan(0.9)
+  expect(volume.readBytes).toBeLessThan(8192 * 10 * KIB + 2 * MIB)
+})
+
+test('stops sweeping once a disk has shown that it is slow', () => {
+  const volume = new Volume(3000, 125e6)
+  catchUp(volume, KIB, 0.1, 32_768)
+  expect(volume.sweptBytes / volume.readBytes).toBeLessThan(0.1)
+})
+
+test('sweeps no more after a failed read', () => {
+  const volume = new Volume(100_000, 1e9)
+  volume.badPosition = 0
+  catchUp(volume, KIB, 0.1, 8192)
+  expect(volume.sweptBytes).toBe(0)
 })
 
 test('a read that has hung misleads it only until the next sample', () => {

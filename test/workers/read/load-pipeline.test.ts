@@ -2,6 +2,7 @@
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { performance } from '../../../engine/base/real-timers.ts'
 import { KIB, MIB } from '../../../engine/base/units.ts'
+import { sumOf } from '../../../net/cli/bench/statistics.ts'
 import { BLOCK_BYTES, DenseBlocks, TAKEN_MS } from '../../../workers/read/dense-blocks.ts'
 import { IN_FLIGHT_BYTES_MAX, IN_FLIGHT_COUNT_MAX } from '../../../workers/read/disk-limits.ts'
 import { LoadPipeline, type LoadReport } from '../../../workers/read/load-pipeline.ts'
@@ -21,10 +22,11 @@ function run(loads: readonly FileRanges[], badPosition = -1) {
     announced: [] as number[],
     reports: [] as LoadReport[],
     depth: 0,
+    bytesAheadMax: 0,
     opens: 0,
     waits: 0,
   }
-  let [waitedCount, closes] = [0, 0]
+  let [waitedCount, waitedBytes, closes] = [0, 0, 0]
   const pipeline = new LoadPipeline(
     {
       open(path) {
@@ -33,8 +35,11 @@ function run(loads: readonly FileRanges[], badPosition = -1) {
       },
       close: () => void ++closes,
       announce: (ranges) => void seen.announced.push(...ranges.map((one) => one.lengthBytes)),
+      sweep: (range) => void seen.announced.push(range.lengthBytes),
       map(ranges) {
         seen.depth = Math.max(seen.depth, seen.announced.length - waitedCount)
+        seen.bytesAheadMax = Math.max(seen.bytesAheadMax, sumOf(seen.announced) - waitedBytes)
+        waitedBytes += sumOf(ranges.map((one) => one.lengthBytes))
         seen.waits += 1
         waitedCount += ranges.length
         return ranges.every(({ position }) => position !== badPosition)
@@ -53,7 +58,7 @@ function run(loads: readonly FileRanges[], badPosition = -1) {
 }
 
 it('keeps many distant records in flight, reads nothing else, and reports once', () => {
-  expect(run([spread(500, 50 * KIB)])).toEqual({
+  expect(run([spread(500, 50 * KIB)])).toMatchObject({
     announced: Array(500).fill(KIB),
     reports: [{ id: 0, isVerified: false }],
     depth: IN_FLIGHT_COUNT_MAX,
@@ -64,8 +69,10 @@ it('keeps many distant records in flight, reads nothing else, and reports once',
 })
 
 it('bounds the bytes that a flush finds ahead of it', () => {
-  const { depth } = run([{ path: 'log', ranges: [0, 64 * MIB] }])
-  expect(depth * BLOCK_BYTES).toBe(IN_FLIGHT_BYTES_MAX)
+  const { bytesAheadMax } = run([{ path: 'log', ranges: [0, 64 * MIB] }])
+  // The rest of a sweep follows the request that has started it.
+  expect(bytesAheadMax).toBeGreaterThanOrEqual(IN_FLIGHT_BYTES_MAX)
+  expect(bytesAheadMax).toBeLessThanOrEqual(1.5 * IN_FLIGHT_BYTES_MAX)
 })
 
 it('serves look-ups and pulls before long loads have ended', () => {
@@ -83,7 +90,7 @@ it('does not let look-ups starve a long load', () => {
 it('reads blocks whole for many queues, but not for many groups of one queue', () => {
   const blockCount = (distance: number): number => {
     const loads = Array.from({ length: 100 }, (_, at) => spread(8, BLOCK_BYTES, at * distance))
-    return run(loads).announced.filter((bytes) => bytes === BLOCK_BYTES).length
+    return sumOf(run(loads).announced.filter((bytes) => bytes >= BLOCK_BYTES)) / BLOCK_BYTES
   }
   expect([blockCount(5 * KIB), blockCount(0)]).toEqual([8, 0])
 })
@@ -120,7 +127,7 @@ it('covers ranges of any order and size before it counts them as read (seeded)',
 })
 
 it('requests nothing within a block that was just taken, and takes it again later', () => {
-  const blocks = new DenseBlocks({ isFast: true, requestBytes: 32 * KIB })
+  const blocks = new DenseBlocks({ isFast: true, requestBytes: 32 * KIB, sweepBytes: 0 })
   const extents = extentsOf([spread(25, 20 * KIB)])
   const [first, second] = [extents[0]!, extents[1]!]
   const [across] = extentsOf([spread(1, 0, BLOCK_BYTES - 1)])
