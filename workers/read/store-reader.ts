@@ -32,6 +32,7 @@ import {
   type ListedQueue,
   ResidentReader,
 } from '../../engine/read/resident-reader.ts'
+import { REGION_BYTES, SharedWindow } from '../../engine/read/shared-window.ts'
 import { type MessageStore } from '../../engine/store/message-store.ts'
 import { CachedSource } from './cached-source.ts'
 import { Leases } from './leases.ts'
@@ -117,6 +118,8 @@ export class StoreReader {
   readonly #loadFiles: LoadFiles
   readonly #waiting: WaitingReads
   readonly #windows = new ReadWindows((records) => this.#track(loadRecords(this.#source, records)))
+  /** Only with mappings: the portable mode has too little room for it. */
+  readonly #shared: SharedWindow | undefined
   readonly #loads = new Set<Promise<unknown>>()
   readonly #minSearches = new Map<ReadableQueue, Promise<unknown>>()
   readonly #recentMinOffsets = new WeakMap<ReadableQueue, number>()
@@ -136,6 +139,8 @@ export class StoreReader {
     this.#waiting = new WaitingReads((missing) => this.#load(missing), this.retryPolicy)
     this.#source = localSource(store, this.#loadFiles)
     this.#resident = this.#createResident()
+    if (canMap(store.files))
+      this.#shared = new SharedWindow((offsets) => this.#loadRegions(offsets))
   }
 
   get source(): SegmentSource {
@@ -444,6 +449,11 @@ export class StoreReader {
     return cold.length > 0 && Promise.allSettled([this.#track(this.#source.load(cold))])
   }
 
+  /** After the present read, whose `missing` a preload would change. A failure is met again. */
+  #loadRegions(offsets: readonly number[]): void {
+    void this.#track(Promise.resolve().then(() => this.#preload(offsets, REGION_BYTES)))
+  }
+
   /** Searches the files of a queue, which may be on the disk. */
   #search(search: (files: FileSystem) => number): NowOrLater<number> {
     const { files } = this.#store
@@ -491,6 +501,7 @@ export class StoreReader {
       const isSkipping = hiddenCount > 0 && request.skipsHidden && request.queueOffset < hiddenCount
       const asked = isSkipping ? movedTo(hiddenCount, request) : request
       this.#resident.queue(queue, tail, asked, result, missing, hiddenCount)
+      if (missing.isEmpty) this.#shared?.note(queue, result, this.#source.trustedOffset)
       if (isSkipping && result.status === GetStatus.OFFSET_OVERFLOW_ONE) {
         result.status = GetStatus.NO_MATCHED_MESSAGE
       }

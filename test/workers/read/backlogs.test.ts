@@ -209,6 +209,25 @@ it('reads nothing ahead of single look-ups, and loads nothing that is in memory'
   expect(backlog.loads).toEqual([])
 })
 
+it.each([
+  ['if they want most of it', 20, 1, true],
+  ['not for a quarter of it, however many groups read that', 6, 4, false],
+])('loads the log ahead of many queues: %s', async (_, readCount, groupCount, isAhead) => {
+  const backlog = new Backlog((index) => ({ queueId: index % 20, body: 'x'.repeat(30 * KIB) }))
+  const round = async (queueOffset: number) => {
+    let waitedCount = 0
+    for (let index = 0; index < readCount * groupCount; index += 1) {
+      const read = backlog.reader.queue('T', index % readCount, { queueOffset, messageCountMax: 8 })
+      if (read instanceof Promise) waitedCount += 1
+      expect((await read).messageCount).toBe(8)
+    }
+    await backlog.reader.settled()
+    return waitedCount
+  }
+  await round(0)
+  expect(await round(8)).toBe(isAhead ? 0 : readCount)
+})
+
 it('loads only the tags of the group', async () => {
   const backlog = new Backlog()
   const wanted = ALL.filter((index) => index % 3 === 1)
