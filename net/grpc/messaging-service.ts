@@ -96,6 +96,7 @@ export class MessagingService implements ServiceParts {
   settings: ServiceSettings
   readonly #callers: Callers
   readonly #health: HealthService
+  #isClosing = false
   readonly #server: GrpcServer
   readonly #telemetryCalls = new Set<Call>()
   readonly #sweeper = setInterval(() => this.#sweep(), SWEEP_MS).unref()
@@ -126,6 +127,7 @@ export class MessagingService implements ServiceParts {
 
   /** Ends all waits, lets the calls in progress finish, and ends all connections. */
   async close(): Promise<void> {
+    this.#isClosing = true
     clearInterval(this.#sweeper)
     this.#health.close()
     this.#endLongCalls(() => true)
@@ -141,6 +143,11 @@ export class MessagingService implements ServiceParts {
     for (const connection of this.#server.connections) if (isRelayed(connection)) connection.drain()
     this.#health.endWatches(isRelayed)
     this.#endLongCalls(isRelayed)
+  }
+
+  /** A connection that has ended before the stop is not drained, but its calls may still wait. */
+  #isStopping(call: Call): boolean {
+    return this.#isClosing || call.connection.isDraining
   }
 
   #endLongCalls(isChosen: (call: Call) => boolean): void {
@@ -187,7 +194,7 @@ export class MessagingService implements ServiceParts {
     if (request === undefined) return
     try {
       if (clientId === '') throw new StatusError(Code.CLIENT_ID_REQUIRED, NO_CLIENT_ID)
-      const owner = call.connection.isDraining ? undefined : ownerOf(this, context, request)
+      const owner = this.#isStopping(call) ? undefined : ownerOf(this, context, request)
       if (typeof owner === 'object') {
         void this.#respondAfter(owner, handler, context, call.keep(bytes, start, end))
         return
@@ -221,7 +228,7 @@ export class MessagingService implements ServiceParts {
   }
 
   #serve(handler: Handler, context: CallContext, request: object): ReturnType<Handler> {
-    if (context.call.connection.isDraining) {
+    if (this.#isStopping(context.call)) {
       throw new StatusError(Code.HA_NOT_AVAILABLE, 'the broker stops')
     }
     const { namespaces } = this.broker
