@@ -8,6 +8,7 @@ import {
   type OutgoingHttpHeaders,
   type SecureClientSessionOptions,
 } from 'node:http2'
+import type { Socket } from 'node:net'
 import { fileURLToPath } from 'node:url'
 import protobuf from 'protobufjs'
 import type { Credentials } from '../../../net/protocol/request-signature.ts'
@@ -29,6 +30,8 @@ export interface ClientOptions {
   readonly clientId?: string
   readonly credentials?: Credentials | undefined
   readonly localAddress?: string
+  /** An open connection to use. */
+  readonly socket?: Socket
   readonly tls?: SecureClientSessionOptions
 }
 
@@ -110,8 +113,9 @@ export class GrpcClient implements Disposable {
     this.#credentials = options.credentials
     this.endpoints = { scheme: 'IPv4', addresses: [parseAddress(address!)] }
     const url = `${options.tls === undefined ? 'http' : 'https'}://${address}`
-    const { localAddress, tls } = options
-    const all = { ...tls, localAddress, maxSessionMemory: 256 }
+    const { localAddress, socket, tls } = options
+    const own = socket && { createConnection: () => socket }
+    const all = { ...tls, ...own, localAddress, maxSessionMemory: 256 }
     this.session = connect(url, all)
     // Its calls end without a status.
     this.session.on('error', () => undefined)
