@@ -15,6 +15,7 @@ const GROUPS = {
     'net/cli/command-line',
     'net/cli/shards/shard-main',
     'net/cli/bench/generator/generator-main',
+    'net/cli/bench/host/page-cache',
   ],
   'net/web/bundle': [
     'net/web/web-worker',

@@ -58,8 +58,9 @@ export class Follower implements ConnectionDriver<Cursor>, Disposable {
     return this.#tally
   }
 
-  /** Opens one connection for each of `shapes`, and pulls from every queue. */
+  /** Replaces the connections with one for each of `shapes`, and pulls from every queue. */
   async follow(shapes: readonly FollowShape[]): Promise<void> {
+    this[Symbol.dispose]()
     const common = { suspendMs: SUSPEND_MS, signer: LoadSigner.given() }
     this.#connections = await LoadConnection.open(
       shapes.map(({ queues }) => [queues[0]!.address, queues.length]),

@@ -48,25 +48,31 @@ export class Traffic implements AsyncDisposable {
   readonly plan: TrafficPlan
   /** Messages that were acknowledged, and that every subscription received. */
   verifiedCount = 0
+  /** The queues of the consumers, with the offsets at which they started. */
+  readonly #shapes: readonly FollowShape[]
+  readonly #openedMs = performance.now()
   #connected: readonly GeneratorProcess[] = []
   /** Since the last {@link verify}. */
   #rejectedCount = 0
-  /** Deliveries of rejected messages: after a flush timeout, for example, a message is stored. */
+  /**
+   * Deliveries before a {@link replay}, and those of rejected messages: after a flush timeout, for
+   * example, a message is stored.
+   */
   #surplus = EMPTY_TALLY
   /** When the consumers last had no lag. */
-  #verifiedMs = performance.now()
+  #verifiedMs = this.#openedMs
 
-  private constructor(plan: TrafficPlan, consumerCount: number, cleanup: Cleanup) {
+  private constructor(plan: TrafficPlan, shapes: readonly FollowShape[], cleanup: Cleanup) {
     const start = (length: number) => Array.from({ length }, () => new GeneratorProcess(cleanup))
     this.plan = plan
+    this.#shapes = shapes
     this.producers = start(plan.generatorCount)
-    this.consumers = start(consumerCount)
+    this.consumers = start(Math.min(plan.generatorCount, shapes.length))
   }
 
   /** Starts the processes. The consumers wait at the ends of the queues. */
   static async open(plan: TrafficPlan, cleanup: Cleanup): Promise<Traffic> {
-    const shapes = await planConsumers(plan)
-    const traffic = new Traffic(plan, Math.min(plan.generatorCount, shapes.length), cleanup)
+    const traffic = new Traffic(plan, await planConsumers(plan), cleanup)
     const { targets, topics, mix } = plan
     const brokers = targets.map(({ address, brokerName, queueCount }) => {
       return { address, brokerName, queueCount }
@@ -76,9 +82,7 @@ export class Traffic implements AsyncDisposable {
         const own = { ...mix, seed: mix.seed + index }
         return producer.call('prepareSends', brokers, topics, own, index / length)
       }),
-      ...traffic.consumers.map((consumer, index, { length }) => {
-        return consumer.call('follow', dealt(shapes, index, length))
-      }),
+      traffic.#follow(),
     ])
     return traffic
   }
@@ -112,6 +116,17 @@ export class Traffic implements AsyncDisposable {
 
   async setConsumers(state: 'paused' | 'running'): Promise<void> {
     await Promise.all(this.consumers.map((one) => one.call('setPaused', state === 'paused')))
+  }
+
+  /**
+   * Starts the consumers again at their first offsets, so that {@link verify} expects every message
+   * once more. No message may be on its way to them.
+   */
+  async replay(): Promise<void> {
+    this.#surplus = await tallyOf(this.consumers)
+    this.#rejectedCount = await this.totalRejectedCount()
+    this.#verifiedMs = this.#openedMs
+    await this.#follow()
   }
 
   /** Messages that have reached the last stage: the consumers, or without any the broker. */
@@ -163,6 +178,13 @@ export class Traffic implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     for (const one of [...this.producers, ...this.consumers]) await one[Symbol.asyncDispose]()
+  }
+
+  async #follow(): Promise<void> {
+    const calls = this.consumers.map((consumer, index, { length }) => {
+      return consumer.call('follow', dealt(this.#shapes, index, length))
+    })
+    await Promise.all(calls)
   }
 
   /** Reads the lag during a drain that begins now, and fails when that takes too long. */

@@ -1,15 +1,19 @@
 /** A group catches up from the disk, on a topic whose messages lie among those of another. */
+import { sleep } from '../../../../engine/base/real-timers.ts'
 import { KIB } from '../../../../engine/base/units.ts'
+import { CACHED_MS } from '../../../../engine/read/resident-blocks.ts'
 import { BrokerProcess } from '../../load/broker-process.ts'
 import { diskReadsOf } from '../../load/disk-account.ts'
-import { LatencyLog } from '../../load/latency-log.ts'
+import { LatencyLog, mergeLatencies } from '../../load/latency-log.ts'
 import { realisticMix } from '../../load/mix/message-mix.ts'
 import { SendLoad } from '../../load/send-load.ts'
 import { TopicNames } from '../../load/topic-names.ts'
-import { dropFromCache } from '../host/page-cache.ts'
-import type { ScenarioDescription } from '../results.ts'
+import { signalIfRunning } from '../child-process.ts'
+import { DROP_SIGNAL, dropFromCache } from '../host/page-cache.ts'
+import type { Measurement, ScenarioDescription } from '../results.ts'
 import { sumOf } from '../statistics.ts'
-import { drainBacklog, inRounds, type Times } from './loads.ts'
+import { inRounds, type Times } from './loads.ts'
+import { joinPasses } from './passes.ts'
 import { estimateLogBytes, type Run, type Testbed, withTestbed } from './testbed.ts'
 
 const MIX = realisticMix(KIB)
@@ -18,6 +22,15 @@ const OTHER_TOPIC = new TopicNames('AgenaBench-others')
 const QUEUE_COUNT = 4
 /** Of each topic. */
 const FILL_PER_SECOND = 2000
+/** Multiples of the duration: the time to send the backlog, and the least time to read it. */
+const FILL_SHARE = 2
+const ROUND_SHARE = 0.25
+/** Bounds the pauses of a round on the fastest disks. */
+const PASSES_MAX = 6
+/** The least part of the bytes of a cold pass that another cold one reads. */
+const COLD_SHARE = 0.75
+/** For so long, a broker relies on what it has found in memory. */
+const FORGETTING_MS = 4 * CACHED_MS
 /** Hashing would bring the segments back into memory. A real backlog was hashed long before. */
 const SETTINGS = ['blockHashBytesPerSecond=0']
 const CATCH_UP: ScenarioDescription = {
@@ -29,42 +42,41 @@ const CATCH_UP: ScenarioDescription = {
 }
 
 export async function measureCatchUp(run: Run, times: Times): Promise<void> {
-  const fillMs = times.warmupMs + times.rounds * times.durationMs
+  const fillMs = FILL_SHARE * times.durationMs
   const logBytes = estimateLogBytes(MIX.bodyBytes + OTHER_MIX.bodyBytes, fillMs, FILL_PER_SECOND)
   const consumers = { subscriptionCount: 1, consumerCount: QUEUE_COUNT }
   const shape = { mix: MIX, topics: 1, queueCount: QUEUE_COUNT, ...consumers, logBytes }
   await withTestbed(run, { ...shape, settings: SETTINGS }, async (testbed) => {
-    const { cluster, traffic, probes, directory } = testbed
-    const targets = await cluster.ensureTopics(OTHER_TOPIC, 1)
-    await using others = new SendLoad(targets, { mix: OTHER_MIX, topics: OTHER_TOPIC })
-    // With equal connections, the two loads also alternate when the disk holds them up.
-    await others.connect(await traffic.connect({ count: targets.length, inFlight: 1 }), 1)
-    const readBytes = () =>
-      sumOf(probes.brokerPids.map((pid) => new BrokerProcess(pid).readBytes()))
-    if (times.warmupMs > 0) {
-      await fill(testbed, others, times.warmupMs)
-      await drainBacklog(testbed, 'warm-up')
-    }
-    let isFromMemory = false
+    await fill(testbed, fillMs)
+    const warmup = times.warmupMs > 0 ? [await readBacklog(testbed, 'warm-up')] : []
+    const measured: Measurement[] = []
     await inRounds(testbed, CATCH_UP, times, async (title) => {
-      await fill(testbed, others, times.durationMs)
-      const before = { bytes: readBytes(), requests: diskReadsOf(directory).requests }
-      const { measurement, latencies } = await drainBacklog(testbed, title)
-      const count = Math.max(1, measurement.messageCount)
-      const diskReads = {
-        bytesPerMessage: (readBytes() - before.bytes) / count,
-        requestsPerMessage: (diskReadsOf(directory).requests - before.requests) / count,
-      }
-      isFromMemory ||= diskReads.bytesPerMessage < MIX.bodyBytes
-      return { measurement: { ...measurement, diskReads }, latencies }
+      const passes: Measurement[] = []
+      let round: Measurement
+      do {
+        passes.push(await readBacklog(testbed, `${title}, pass ${passes.length + 1}`))
+        round = joinPasses(passes)
+      } while (round.elapsedMs < ROUND_SHARE * times.durationMs && passes.length < PASSES_MAX)
+      measured.push(...passes)
+      return { measurement: round, latencies: mergeLatencies([]) }
     })
-    if (isFromMemory)
+    if (isFromMemory(testbed, [...warmup, ...measured]))
       run.warn('The catch-up was served from memory, so it says nothing of the disk.')
   })
 }
 
-async function fill(testbed: Testbed, others: SendLoad, durationMs: number): Promise<void> {
-  const { cluster, traffic, directory } = testbed
+/** A portable broker keeps copies of what it has read, so only its first pass is surely cold. */
+function isFromMemory({ cluster }: Testbed, passes: readonly Measurement[]): boolean {
+  const bytes = passes.map(({ diskReads }) => diskReads!.bytesPerMessage)
+  const isPortable = cluster.brokers.some((one) => one.settings.get('fileAccess') === 'portable')
+  return Math.min(...bytes) < Math.max(MIX.bodyBytes, isPortable ? COLD_SHARE * bytes[0]! : 0)
+}
+
+async function fill({ cluster, traffic }: Testbed, durationMs: number): Promise<void> {
+  const targets = await cluster.ensureTopics(OTHER_TOPIC, 1)
+  await using others = new SendLoad(targets, { mix: OTHER_MIX, topics: OTHER_TOPIC })
+  // With equal connections, the two loads also alternate when the disk holds them up.
+  await others.connect(await traffic.connect({ count: targets.length, inFlight: 1 }), 1)
   const limits = { durationMs, messageCountMax: Number.POSITIVE_INFINITY }
   const pace = { ratePerSecond: FILL_PER_SECOND, waiting: 'tick' } as const
   await traffic.setConsumers('paused')
@@ -73,5 +85,30 @@ async function fill(testbed: Testbed, others: SendLoad, durationMs: number): Pro
     others.run({ ...limits, ...pace, latencies: new LatencyLog() }),
   ])
   await cluster.caughtUp()
+}
+
+/** One pass over the whole backlog, from the disk. */
+async function readBacklog(testbed: Testbed, title: string): Promise<Measurement> {
+  const { recorder, traffic, probes, directory } = testbed
+  await evictLogs(testbed)
+  const readBytes = () => sumOf(probes.brokerPids.map((pid) => new BrokerProcess(pid).readBytes()))
+  const before = { bytes: readBytes(), requests: diskReadsOf(directory).requests }
+  const { measurement } = await recorder.record(title, 'backlog', probes, async () => {
+    await traffic.replay()
+    await traffic.verify()
+    return {}
+  })
+  const count = Math.max(1, measurement.messageCount)
+  const diskReads = {
+    bytesPerMessage: (readBytes() - before.bytes) / count,
+    requestsPerMessage: (diskReadsOf(directory).requests - before.requests) / count,
+  }
+  return { ...measurement, diskReads }
+}
+
+/** If a broker handles the signal too late, its pages stay, and the run warns of that. */
+async function evictLogs({ probes, directory }: Testbed): Promise<void> {
+  for (const pid of probes.brokerPids) signalIfRunning(pid, DROP_SIGNAL)
+  await sleep(FORGETTING_MS)
   dropFromCache(directory)
 }

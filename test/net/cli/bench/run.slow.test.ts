@@ -154,6 +154,27 @@ test('short rounds of a workload count no more messages than were due', {
   }
 })
 
+test.for([{ flags: [] }, { flags: ['--shards=2'] }])(
+  'every pass of a catch-up reads the whole backlog from the disk: $flags',
+  { timeout: TIMEOUT_MS },
+  async ({ flags }, { skip }) => {
+    using folder = temporaryFolder()
+    const words = [...SHORT, '--only=catch-up', '--rounds=2', '--json', ...flags]
+    const ended = await runAgena(words, { cwd: folder.path })
+    expect(ended.exitCode, ended.stderr).toBe(0)
+    const { scenarios, verifiedCount, warnings } = JSON.parse(ended.stdout) as RunResults
+    const { rounds } = scenarios[0]!
+    expect(rounds.map(({ messageCount }) => messageCount % verifiedCount)).toEqual([0, 0])
+    const [first, second] = rounds.map(({ diskReads }) => diskReads!.bytesPerMessage)
+    if (first === 0) {
+      expect(warnings.join()).toContain('served from memory')
+      skip('the log cannot be dropped from the page cache here')
+    }
+    expect(second).toBeGreaterThan(1024)
+    expect(warnings.join()).not.toContain('served from memory')
+  },
+)
+
 test('a list of shards repeats the sends', { timeout: TIMEOUT_MS }, async () => {
   using folder = temporaryFolder()
   const words = [...SHORT, '--only=send', '--shards=1,2', '--json']
