@@ -2,13 +2,16 @@
 import process from 'node:process'
 import { Worker, type WorkerOptions } from 'node:worker_threads'
 import { StoreError } from './errors.ts'
-import { freeAddressSpace } from './host.ts'
+import { freeAddressSpace, isAddressSpaceLimited } from './host.ts'
 import { closeGate, type LoadGate, withOwnGate } from './load-gate.ts'
 import { toError } from './realms.ts'
 import { MIB } from './units.ts'
 
 /** On x64, a thread of Node 20 or 24 reserves 590 MiB, most of it for compiled code. */
 const THREAD_ADDRESS_BYTES = 640 * MIB
+/** Under a limit, a thread gets less for its code, and then reserves about 140 MiB. */
+const LIMITED_CODE_MIB = 64
+const LIMITED_ADDRESS_BYTES = 192 * MIB
 
 /** These may not have made their reservations yet. */
 const starting = new Set<Worker>()
@@ -24,9 +27,20 @@ export function hasRoomForThread(spareBytes = 0): boolean {
 
 /** @throws {StoreError} `STORE_WORKER_FAILED` unless {@link hasRoomForThread} */
 export function assertRoomForThread(): void {
-  if (hasRoomForThread()) return
+  if (!hasRoomForThread()) throw noRoom()
+}
+
+function noRoom(): StoreError {
   const message = 'there is no address space for another thread: raise ulimit -v'
-  throw new StoreError('STORE_WORKER_FAILED', message)
+  return new StoreError('STORE_WORKER_FAILED', message)
+}
+
+/** @throws {StoreError} `STORE_WORKER_FAILED` if even the smallest thread has no room */
+function fitToAddressSpace(options: WorkerOptions): WorkerOptions {
+  if (!isAddressSpaceLimited()) return options
+  if (freeAddressSpace() < (starting.size + 1) * LIMITED_ADDRESS_BYTES) throw noRoom()
+  const resourceLimits = { ...options.resourceLimits, codeRangeSizeMb: LIMITED_CODE_MIB }
+  return { ...options, resourceLimits }
 }
 
 /** Threads inherit the flags of the process, but none can load a file with `--input-type`. */
@@ -53,13 +67,15 @@ class GatedWorker extends Worker {
  * @param onExit is called after the last message, when the thread no longer uses any memory or
  *   descriptor. The failure is undefined if it had no work left. The changing owners of a reused
  *   thread listen themselves
+ * @throws {StoreError} `STORE_WORKER_FAILED` without address space for it
  */
 export function startThread(
   script: URL,
   options: WorkerOptions,
   onExit?: (failure: Error | undefined) => void,
 ): Worker {
-  const worker = withOwnGate((gate) => new GatedWorker(script, options, gate))
+  const fitted = fitToAddressSpace(options)
+  const worker = withOwnGate((gate) => new GatedWorker(script, fitted, gate))
   let failure: Error | undefined
   starting.add(worker)
   worker.once('online', () => starting.delete(worker))

@@ -1,5 +1,6 @@
 import { type Deferred, deferred } from '../../engine/base/deferred.ts'
 import { StoreError } from '../../engine/base/errors.ts'
+import { toError } from '../../engine/base/realms.ts'
 import type { JobLaunch, Report } from './messages.ts'
 import { ReusedJob } from './reused-job.ts'
 import { SharedJob } from './shared-job.ts'
@@ -16,7 +17,8 @@ export interface WorkerLaunch {
 
 /** A worker thread. It reports when it is ready, and an unexpected end is noticed. */
 export class WorkerHandle {
-  readonly #worker: ReusedJob | SharedJob
+  /** Undefined if it had no room to start. */
+  readonly #worker: ReusedJob | SharedJob | undefined
   readonly #name: string
   readonly #ready: Deferred<void> = deferred()
   readonly #ended: Deferred<void> = deferred()
@@ -25,9 +27,17 @@ export class WorkerHandle {
 
   constructor(job: JobLaunch, launch: WorkerLaunch) {
     this.#name = job.name
-    this.#worker = launch.threads === 'shared' ? new SharedJob(job) : new ReusedJob(job)
     // When the thread is terminated early, there may be no other handler for this promise.
     this.#ready.promise.catch(() => undefined)
+    try {
+      this.#worker = launch.threads === 'shared' ? new SharedJob(job) : new ReusedJob(job)
+    } catch (error) {
+      // Like any failed start, so that the owner ends the threads that it has started before.
+      this.#hasFailed = true
+      this.#ready.reject(toError(error))
+      this.#ended.resolve()
+      return
+    }
     this.#worker.on('message', (message: Report) => this.#receive(message, launch))
     this.#worker.on('error', (error: unknown) => this.#die(launch, 'by an error', error))
     this.#worker.on('exit', (exitCode: number) => {
@@ -52,12 +62,12 @@ export class WorkerHandle {
   }
 
   post(message: object): void {
-    this.#worker.postMessage(message)
+    this.#worker?.postMessage(message)
   }
 
   /** Lets the process end while the thread is running. */
   unref(): void {
-    this.#worker.unref()
+    this.#worker?.unref()
   }
 
   /** Call this before the thread ends by itself. */
@@ -69,7 +79,7 @@ export class WorkerHandle {
   async terminate(): Promise<void> {
     this.#isExpectedToEnd = true
     await Promise.race([Promise.allSettled([this.#ready.promise]), this.#ended.promise])
-    await this.#worker.terminate()
+    await this.#worker?.terminate()
   }
 
   #receive(message: Report, launch: WorkerLaunch): void {

@@ -111,3 +111,28 @@ test('without address space for another thread, reads work and other uses fail',
     stdout: 'STORE_IO_FAILED STORE_WORKER_FAILED WEB_THREAD_FAILED\n',
   })
 })
+
+test.each([
+  [100, 'STORE_WORKER_FAILED'],
+  [500, 'STORE_WORKER_FAILED'],
+  [1200, 'found 1'],
+])("with %i MiB of address space left, a store's threads give: %s", async (leftMib, outcome) => {
+  using folder = temporaryFolder()
+  const module = join(folder.path, 'program.mjs')
+  const index = new URL('../../../workers/index.js', import.meta.url)
+  const lines = [
+    "import { execFileSync } from 'node:child_process'",
+    "import { readFileSync } from 'node:fs'",
+    `import { openStore } from ${JSON.stringify(index.href)}`,
+    `const store = await openStore(${JSON.stringify(join(folder.path, 'store'))}, { size: 'small' })`,
+    "await store.append({ topic: 'T', body: 'paid', keys: ['key'] })",
+    "const usedKib = /VmSize:\\s*(\\d+)/.exec(readFileSync('/proc/self/status', 'utf8'))[1]",
+    `const limit = '--as=' + (usedKib * ${KIB} + ${leftMib * MIB})`,
+    "execFileSync('prlimit', ['--pid=' + process.pid, '--core=0', limit])",
+    "const found = store.query('T', 'key').then(({ length }) => 'found ' + length)",
+    'console.log(await found.catch(({ code }) => code))',
+    'await store.close()',
+  ]
+  writeFileSync(module, lines.join('\n'))
+  expect(await runAgena([], { module })).toMatchObject({ exitCode: 0, stdout: `${outcome}\n` })
+})
