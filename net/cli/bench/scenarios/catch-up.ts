@@ -27,8 +27,6 @@ const FILL_SHARE = 2
 const ROUND_SHARE = 0.25
 /** Bounds the pauses of a round on the fastest disks. */
 const PASSES_MAX = 6
-/** The least part of the bytes of a cold pass that another cold one reads. */
-const COLD_SHARE = 0.75
 /** For so long, a broker relies on what it has found in memory. */
 const FORGETTING_MS = 4 * CACHED_MS
 /** Hashing would bring the segments back into memory. A real backlog was hashed long before. */
@@ -42,34 +40,36 @@ const CATCH_UP: ScenarioDescription = {
 }
 
 export async function measureCatchUp(run: Run, times: Times): Promise<void> {
-  const fillMs = FILL_SHARE * times.durationMs
+  const fillMs = Math.max(FILL_SHARE, 1 + times.rounds) * times.durationMs
   const logBytes = estimateLogBytes(MIX.bodyBytes + OTHER_MIX.bodyBytes, fillMs, FILL_PER_SECOND)
   const consumers = { subscriptionCount: 1, consumerCount: QUEUE_COUNT }
   const shape = { mix: MIX, topics: 1, queueCount: QUEUE_COUNT, ...consumers, logBytes }
   await withTestbed(run, { ...shape, settings: SETTINGS }, async (testbed) => {
-    await fill(testbed, fillMs)
-    const warmup = times.warmupMs > 0 ? [await readBacklog(testbed, 'warm-up')] : []
-    const measured: Measurement[] = []
+    const { cluster, traffic } = testbed
+    // A portable broker keeps copies of what it has read, so each of its rounds is one new backlog.
+    const isPortable = cluster.brokers.some((one) => one.settings.get('fileAccess') === 'portable')
+    const passCountMax = isPortable ? 1 : PASSES_MAX
+    const pass = async (title: string): Promise<Measurement> => {
+      if (!isPortable) return readBacklog(testbed, title, () => traffic.replay())
+      await fill(testbed, times.durationMs)
+      return readBacklog(testbed, title, () => traffic.setConsumers('running'))
+    }
+    if (!isPortable) await fill(testbed, FILL_SHARE * times.durationMs)
+    if (times.warmupMs > 0) await pass('warm-up')
+    let isFromMemory = false
     await inRounds(testbed, CATCH_UP, times, async (title) => {
       const passes: Measurement[] = []
       let round: Measurement
       do {
-        passes.push(await readBacklog(testbed, `${title}, pass ${passes.length + 1}`))
+        passes.push(await pass(`${title}, pass ${passes.length + 1}`))
         round = joinPasses(passes)
-      } while (round.elapsedMs < ROUND_SHARE * times.durationMs && passes.length < PASSES_MAX)
-      measured.push(...passes)
+      } while (round.elapsedMs < ROUND_SHARE * times.durationMs && passes.length < passCountMax)
+      isFromMemory ||= passes.some(({ diskReads }) => diskReads!.bytesPerMessage < MIX.bodyBytes)
       return { measurement: round, latencies: mergeLatencies([]) }
     })
-    if (isFromMemory(testbed, [...warmup, ...measured]))
+    if (isFromMemory)
       run.warn('The catch-up was served from memory, so it says nothing of the disk.')
   })
-}
-
-/** A portable broker keeps copies of what it has read, so only its first pass is surely cold. */
-function isFromMemory({ cluster }: Testbed, passes: readonly Measurement[]): boolean {
-  const bytes = passes.map(({ diskReads }) => diskReads!.bytesPerMessage)
-  const isPortable = cluster.brokers.some((one) => one.settings.get('fileAccess') === 'portable')
-  return Math.min(...bytes) < Math.max(MIX.bodyBytes, isPortable ? COLD_SHARE * bytes[0]! : 0)
 }
 
 async function fill({ cluster, traffic }: Testbed, durationMs: number): Promise<void> {
@@ -88,13 +88,17 @@ async function fill({ cluster, traffic }: Testbed, durationMs: number): Promise<
 }
 
 /** One pass over the whole backlog, from the disk. */
-async function readBacklog(testbed: Testbed, title: string): Promise<Measurement> {
+async function readBacklog(
+  testbed: Testbed,
+  title: string,
+  startConsumers: () => Promise<void>,
+): Promise<Measurement> {
   const { recorder, traffic, probes, directory } = testbed
   await evictLogs(testbed)
   const readBytes = () => sumOf(probes.brokerPids.map((pid) => new BrokerProcess(pid).readBytes()))
   const before = { bytes: readBytes(), requests: diskReadsOf(directory).requests }
   const { measurement } = await recorder.record(title, 'backlog', probes, async () => {
-    await traffic.replay()
+    await startConsumers()
     await traffic.verify()
     return {}
   })
