@@ -1,0 +1,47 @@
+/** The calls with which the loader gets large folios, and gets rid of them. */
+import { closeSync, openSync, statSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { KIB, MIB } from '../../../engine/base/units.ts'
+import { readAheadBytesOf } from '../../../engine/file/block-device.ts'
+import { driveReadAhead } from '../../../engine/file/hints.ts'
+import { libc } from '../../../engine/file/libc.ts'
+import { extentsOf } from '../../../workers/read/load-plan.ts'
+import { LoadPool } from '../../../workers/read/load-pool.ts'
+import { temporaryFolder } from '../../helpers/temporary-folder.ts'
+
+const [RANDOM, SEQUENTIAL, DONTNEED] = [1, 2, 4]
+
+/** The position, length and kind of each `fadvise`. */
+function recordAdvice(): () => unknown[][] {
+  const spy = vi.spyOn(libc(), 'fadvise')
+  onTestFinished(() => spy.mockRestore())
+  return () => spy.mock.calls.map((call) => call.slice(1))
+}
+
+test('read-ahead is driven only where its window is small, and ends up turned off', () => {
+  using folder = temporaryFolder()
+  const path = join(folder.path, 'log')
+  writeFileSync(path, Buffer.alloc(MIB))
+  const fd = openSync(path, 'r')
+  onTestFinished(() => closeSync(fd))
+  const advice = recordAdvice()
+  // The range ends beyond the file.
+  driveReadAhead(fd, 512 * KIB, MIB)
+  const bytes = readAheadBytesOf(statSync(path, { bigint: true }).dev) ?? 0
+  const isSmall = bytes >= 128 * KIB && bytes <= 512 * KIB
+  expect(advice().map(([, , kind]) => kind)).toEqual(isSmall ? [SEQUENTIAL, RANDOM] : [])
+})
+
+test('a file system without a disk has no read-ahead', () => {
+  expect(readAheadBytesOf(statSync('/proc', { bigint: true }).dev)).toBeUndefined()
+})
+
+test('a failed read drops the largest folio that may hold its range', async () => {
+  using folder = temporaryFolder()
+  const advice = recordAdvice()
+  const unreadable = extentsOf([{ path: folder.path, ranges: [3 * MIB, KIB] }])
+  const load = new LoadPool().load(unreadable, { reachBytes: 0 })
+  await expect(load).rejects.toMatchObject({ code: 'STORE_IO_FAILED' })
+  expect(advice().at(-1)).toEqual([2 * MIB, 2 * MIB, DONTNEED])
+})
