@@ -4,6 +4,7 @@
  * Method: the pipeline runs on a simulated volume, with a simulated clock.
  */
 import { expect, onTestFinished, test, vi } from 'vitest'
+import { assert } from '../../../engine/base/assert.ts'
 import { performance } from '../../../engine/base/real-timers.ts'
 import { KIB, MIB, PAGE_BYTES } from '../../../engine/base/units.ts'
 import { DiskLimits, SAMPLE_VALID_MS } from '../../../workers/read/disk-limits.ts'
@@ -49,7 +50,7 @@ class Volume implements Disk {
 
   sweep(range: { position: number; lengthBytes: number }) {
     const isSequel = this.#readyMs.has(range.position / PAGE_BYTES - 1) || range.position === 0
-    expect([isSequel, this.#readyMs.has(pagesOf(range).at(-1)!)]).toEqual([true, false])
+    assert(isSequel && !this.#readyMs.has(pagesOf(range).at(-1)!), 'a sweep continues the log')
     this.sweptBytes += range.lengthBytes
     this.announce([range])
   }
