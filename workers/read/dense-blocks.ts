@@ -89,6 +89,16 @@ export class DenseBlocks {
     }
   }
 
+  /** Whether the block of an extent was taken so long ago that it may have left memory again. */
+  isDoubtful({ file, position }: Extent, nowMs: number): boolean {
+    return nowMs - this.#blockAt(file.path, position, nowMs).takenMs >= TAKEN_MS
+  }
+
+  /** The block of an extent has left memory, and can be taken again. */
+  release({ file, position }: Extent, nowMs: number): void {
+    this.#blockAt(file.path, position, nowMs).takenMs = Number.POSITIVE_INFINITY
+  }
+
   /** The position of the block around an extent, if it is worth reading, and not taken yet. */
   take(extent: Extent, nowMs: number): number | undefined {
     const block = this.#blockAt(extent.file.path, extent.position, nowMs)

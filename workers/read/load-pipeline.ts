@@ -61,6 +61,8 @@ export interface Disk {
   /** @throws an error of the system */
   open(path: string): number
   close(fd: number): void
+  /** A hint whether a range is in memory. */
+  has(range: DiskRange): boolean
   /** Starts to read ranges into the page cache. */
   announce(ranges: readonly DiskRange[]): void
   /** Like {@link announce}, for a long range that continues what was announced before. */
@@ -209,6 +211,7 @@ export class LoadPipeline {
   }
 
   #ask(fd: number, extent: Extent, nowMs: number): number {
+    this.#checkOldBlock(fd, extent, nowMs)
     if (this.#dense.covers(extent, nowMs)) return 0
     const { mapped } = extent.file
     const lengthBytes = extent.lengthBytes + extent.extraBytes
@@ -217,6 +220,14 @@ export class LoadPipeline {
       this.#unannounced.push({ fd, mapped, position: extent.position, lengthBytes })
     }
     return takenBytes === 0 ? lengthBytes : takenBytes
+  }
+
+  /** Without a request, the pages of an evicted block would be read one after the other. */
+  #checkOldBlock(fd: number, extent: Extent, nowMs: number): void {
+    if (!this.#dense.isDoubtful(extent, nowMs)) return
+    const { file, position } = extent
+    const isThere = this.#disk.has({ fd, mapped: file.mapped, position, lengthBytes: 1 })
+    if (!isThere) this.#dense.release(extent, nowMs)
   }
 
   /** @returns the size of the whole blocks that are read for an extent */

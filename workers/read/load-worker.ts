@@ -8,6 +8,7 @@ import {
   disableReadAhead,
   driveReadAhead,
   dropFolios,
+  isRangeResident,
   tryPopulate,
 } from '../../engine/file/hints.ts'
 import { MappedRanges } from '../../engine/file/mapped-ranges.ts'
@@ -35,6 +36,8 @@ const disk: Disk = {
     return fd
   },
   close: (fd) => files.close(fd),
+  has: ({ mapped, position, lengthBytes }) =>
+    mapped === undefined || isRangeResident(sentAddress(mapped) + position, lengthBytes),
   announce(ranges) {
     const isSmall = ({ lengthBytes }: DiskRange) => lengthBytes <= ADVISED_BYTES_MAX
     if (ranges.every(isSmall) && listed(ranges)?.announce() === true) return

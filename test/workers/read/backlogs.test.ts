@@ -140,6 +140,7 @@ class Backlog {
       {
         open: startOf,
         close: () => undefined,
+        has: () => true,
         announce: () => undefined,
         sweep: () => undefined,
         map: () => false,

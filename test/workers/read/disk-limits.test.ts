@@ -33,6 +33,11 @@ class Volume implements Disk {
 
   open = () => 1
   close = () => undefined
+  has = ({ position }: { position: number }) => this.#readyMs.has(Math.floor(position / PAGE_BYTES))
+
+  evict() {
+    this.#readyMs.clear()
+  }
 
   announce(ranges: readonly { position: number; lengthBytes: number }[]) {
     for (const range of ranges) {
@@ -61,7 +66,9 @@ class Volume implements Disk {
   }
 
   map(ranges: readonly { position: number; lengthBytes: number }[]) {
-    this.announce(ranges)
+    // A fault reads only its own page.
+    for (const page of ranges.flatMap(pagesOf))
+      this.announce([{ position: page * PAGE_BYTES, lengthBytes: 1 }])
     this.nowMs = Math.max(
       this.nowMs,
       ...ranges.flatMap(pagesOf).map((at) => this.#readyMs.get(at)!),
@@ -76,8 +83,8 @@ function pagesOf({ position, lengthBytes }: { position: number; lengthBytes: num
   return Array.from({ length }, (_, at) => first + at)
 }
 
-/** Each queue keeps two loads in flight. @returns messages per second in the second half */
-function catchUp(volume: Volume, size: number, share: number, count: number) {
+/** Each queue keeps two loads in flight. A call returns messages per second in its second half. */
+function catchUps(volume: Volume, size: number, share: number, count: number) {
   const stride = Math.round(size / share)
   const listCount = count / LIST_COUNT
   const request = (id: number) => {
@@ -86,15 +93,20 @@ function catchUp(volume: Volume, size: number, share: number, count: number) {
     const ranges = list.flatMap((number) => [number * stride, size])
     if (id < listCount) pipeline.add({ id, files: [{ path: 'log', ranges }] })
   }
-  const endsMs: number[] = []
+  let endsMs: number[] = []
   const pipeline = new LoadPipeline(volume, ({ id }) => {
     endsMs.push(volume.nowMs)
     request(id + 2 * QUEUE_COUNT)
   })
-  for (let id = 0; id < 2 * QUEUE_COUNT; id += 1) request(id)
-  while (pipeline.step());
-  return (count / 2 / (volume.nowMs - endsMs[listCount / 2 - 1]!)) * 1000
+  return () => {
+    endsMs = []
+    for (let id = 0; id < 2 * QUEUE_COUNT; id += 1) request(id)
+    while (pipeline.step());
+    return (count / 2 / (volume.nowMs - endsMs[listCount / 2 - 1]!)) * 1000
+  }
 }
+
+const catchUp = (...backlog: Parameters<typeof catchUps>) => catchUps(...backlog)()
 
 const VOLUMES = [
   [100, 20e6, 4096],
@@ -115,6 +127,17 @@ test.each(VOLUMES.flatMap((volume) => BACKLOGS.map((backlog) => [...volume, ...b
     expect(volume.queuedMsMax).toBeLessThan(200)
   },
 )
+
+test.each([600, 2000])('reads a backlog as fast %i ms after its eviction', (pauseMs) => {
+  const volume = new Volume(100, 20e6)
+  const again = catchUps(volume, 16 * KIB, 0.2, 512)
+  again()
+  const firstMs = volume.nowMs
+  volume.evict()
+  volume.nowMs += pauseMs
+  again()
+  expect(volume.nowMs - pauseMs - firstMs).toBeLessThan(1.1 * firstMs)
+})
 
 test('reads only the pages of a sparse backlog on a fast disk', () => {
   const volume = new Volume(100_000, 1e9)

@@ -34,6 +34,7 @@ function run(loads: readonly FileRanges[], badPosition = -1) {
         return ++seen.opens
       },
       close: () => void ++closes,
+      has: () => true,
       announce: (ranges) => void seen.announced.push(...ranges.map((one) => one.lengthBytes)),
       sweep: (range) => void seen.announced.push(range.lengthBytes),
       map(ranges) {
