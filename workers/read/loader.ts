@@ -13,7 +13,7 @@ import type { ColdRange } from '../../engine/file/cold-range.ts'
 import { fileAccess } from '../../engine/file/file-access.ts'
 import { loadedPages } from '../../engine/file/loaded-pages.ts'
 import { threadScript } from '../threads/thread-script.ts'
-import { SWEEP_BYTES_MAX } from './disk-limits.ts'
+import { BLOCK_BYTES } from './dense-blocks.ts'
 import type { LoadReport } from './load-pipeline.ts'
 import { extentsOf, type FileRanges } from './load-plan.ts'
 import { LoadPool, unreadable } from './load-pool.ts'
@@ -121,8 +121,8 @@ export class Loader {
   }
 
   async #loadInPool(files: readonly FileRanges[], isWanted?: () => boolean): Promise<Outcome> {
-    // The request on which the thread hangs may be a whole sweep.
-    const reachBytes = this.#thread?.isStalled === true ? SWEEP_BYTES_MAX : 0
+    // The request on which the thread hangs may be a whole block.
+    const reachBytes = this.#thread?.isStalled === true ? BLOCK_BYTES : 0
     const isWhole = await this.#pool.load(extentsOf(files), { reachBytes, isWanted })
     return { isVerified: false, isShort: !isWhole }
   }
