@@ -8,6 +8,7 @@ import { driveReadAhead } from '../../../engine/file/hints.ts'
 import { libc } from '../../../engine/file/libc.ts'
 import { extentsOf } from '../../../workers/read/load-plan.ts'
 import { LoadPool } from '../../../workers/read/load-pool.ts'
+import { isPortableRun } from '../../helpers/portable-run.ts'
 import { temporaryFolder } from '../../helpers/temporary-folder.ts'
 
 const [RANDOM, SEQUENTIAL, DONTNEED] = [1, 2, 4]
@@ -19,7 +20,7 @@ function recordAdvice(): () => unknown[][] {
   return () => spy.mock.calls.map((call) => call.slice(1))
 }
 
-test('read-ahead is driven only where its window is small, and ends up turned off', () => {
+test.skipIf(isPortableRun)('only a small read-ahead is driven, and then turned off', () => {
   using folder = temporaryFolder()
   const path = join(folder.path, 'log')
   writeFileSync(path, Buffer.alloc(MIB))
@@ -37,7 +38,7 @@ test('a file system without a disk has no read-ahead', () => {
   expect(readAheadBytesOf(statSync('/proc', { bigint: true }).dev)).toBeUndefined()
 })
 
-test('a failed read drops the largest folio that may hold its range', async () => {
+test.skipIf(isPortableRun)('a failed read drops the largest folio around it', async () => {
   using folder = temporaryFolder()
   const advice = recordAdvice()
   const unreadable = extentsOf([{ path: folder.path, ranges: [3 * MIB, KIB] }])
