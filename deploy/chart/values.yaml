@@ -49,7 +49,7 @@ etcd:
   # For an existing etcd: a Secret with a client certificate in `tls.crt` and `tls.key`.
   certificateSecret: ""
   # For the chart's own: the target `etcd` of deploy/Dockerfile, or any image with `etcd` on its path.
-  image: agena-etcd:0.5.0
+  image: agena-etcd:0.6.0
   storage: { size: 4Gi, className: "" }
   resources:
     requests: { cpu: 100m, memory: 256Mi }

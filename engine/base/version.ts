@@ -1,2 +1,2 @@
 /** The version of package.json, which a program that bundles Agena cannot read. */
-export const AGENA_VERSION = '0.5.0'
+export const AGENA_VERSION = '0.6.0'
