@@ -24,7 +24,6 @@ const NOT_RUN = {
   'benchmarking.md: Benchmarking': 'measures for minutes',
   'benchmarking.md: Compare two runs': 'needs two such measurements',
   'benchmarking.md: Single loads': 'measures at full load',
-  'benchmarking.md: Compare with RocketMQ, Redis and Kafka': 'measures for minutes',
   'deployment.md: Install': 'needs the registry; check:pack packs and installs',
   'deployment.md: systemd': "changes the machine's users and services",
   'deployment.md: Docker': 'needs Docker',

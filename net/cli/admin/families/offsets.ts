@@ -46,7 +46,7 @@ export const offsetCommands = [
     about: 'Resets the offsets of a group to a time, to replay or skip messages.',
     options: {
       ...RESET_OPTIONS,
-      time: optional('s', 'timestamp', 'now, ms since 1970, or like 2026-01-31#12:00', RESET_TIME),
+      time: optional('s', 'timestamp', 'now, -1h, 2026-01-31#12:00 or ms since 1970', RESET_TIME),
       broker: optional('b', 'broker', 'broker of a single queue', BROKER_ADDRESS),
       queueId: optional('q', 'queue', 'number of this queue', integer(0)),
       offset: optional('o', 'offset', 'its offset, instead of the time', integer(0)),
