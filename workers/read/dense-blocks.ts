@@ -51,7 +51,7 @@ class Block {
   }
 }
 
-type Limits = Pick<DiskLimits, 'isFast' | 'requestBytes' | 'sweepBytes'>
+type Limits = Pick<DiskLimits, 'correctionCount' | 'isFast' | 'requestBytes' | 'sweepBytes'>
 type Range = Pick<Extent, 'position' | 'lengthBytes'>
 
 interface Run {
@@ -69,6 +69,7 @@ export class DenseBlocks {
   #runs: Run[] = []
   #count = 0
   #untilMs = 0
+  #correctionCount = 0
 
   constructor(limits: Limits) {
     this.#limits = limits
@@ -83,10 +84,19 @@ export class DenseBlocks {
     }
     for (const extent of extents) {
       const block = this.#blockAt(extent.file.path, extent.position, nowMs)
-      if (block.isDense) continue
       block.add(extent)
-      this.#judge(block, extent, nowMs)
+      if (!block.isDense) this.#judge(block, extent, nowMs)
     }
+  }
+
+  /** Withdraws the verdicts that rested on too high a bandwidth. Call it after each sample. */
+  review(): void {
+    if (this.#correctionCount === this.#limits.correctionCount) return
+    this.#correctionCount = this.#limits.correctionCount
+    const blocks = [...this.#byPath.values()].flatMap((byNumber) => [...byNumber.values()])
+    const dense = blocks.filter(({ isDense }) => isDense)
+    for (const block of dense) block.isDense = this.#isWorthReading(block)
+    if (dense.filter(({ isDense }) => isDense).length <= dense.length / 2) this.#runs = []
   }
 
   /** Whether the block of an extent was taken so long ago that it may have left memory again. */
@@ -156,9 +166,12 @@ export class DenseBlocks {
     })
   }
 
+  #isWorthReading({ lengthBytes, requestCount }: Block): boolean {
+    return Math.max(requestCount * this.#limits.requestBytes, lengthBytes) >= BLOCK_BYTES
+  }
+
   #judge(block: Block, extent: Extent, nowMs: number): void {
-    const costBytes = Math.max(block.requestCount * this.#limits.requestBytes, block.lengthBytes)
-    block.isDense = costBytes >= BLOCK_BYTES
+    block.isDense = this.#isWorthReading(block)
     if (block.isDense) this.#extendRun(extent, nowMs)
   }
 

@@ -57,6 +57,8 @@ export class DiskLimits {
   isFast = true
   /** The size of a sweep, see `dense-blocks.ts`; 0 for none. */
   sweepBytes = 0
+  /** How often a sample of the bandwidth has lowered {@link requestBytes}. */
+  correctionCount = 0
   readonly #requests = new Rate()
   readonly #bytes = new Rate()
   #endedCount = 0
@@ -81,10 +83,17 @@ export class DiskLimits {
       if (meanBytes < SMALL_BYTES) this.#requests.note(sum.count / sum.waitedMs, nowMs)
       // A low sample would end the large requests that could correct it.
       const isPeak = bytesPerMs >= (this.#bytes.at(nowMs) ?? 0)
-      if (meanBytes >= LARGE_BYTES && isPeak) this.#bytes.note(bytesPerMs, nowMs)
+      if (meanBytes >= LARGE_BYTES && isPeak) this.#noteBandwidth(bytesPerMs, nowMs)
       this.#sum = { count: 0, bytes: 0, waitedMs: 0 }
     }
     this.update(nowMs)
+  }
+
+  #noteBandwidth(bytesPerMs: number, nowMs: number): void {
+    const { requestBytes } = this
+    this.#bytes.note(bytesPerMs, nowMs)
+    this.update(nowMs)
+    if (this.requestBytes < requestBytes) this.correctionCount += 1
   }
 
   /** A sweep reads bytes that nobody may want, in large units. So none follows a failure. */

@@ -140,6 +140,7 @@ export class LoadPipeline {
     if (this.#limits.isBusy(count, bytes)) {
       const [endedCount, endedBytes] = [count - this.#inFlightCount, bytes - this.#inFlightBytes]
       this.#limits.note(endedCount, endedBytes, endMs - startMs, endMs)
+      this.#dense.review()
     }
     return true
   }

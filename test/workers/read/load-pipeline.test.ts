@@ -4,7 +4,11 @@ import { performance } from '../../../engine/base/real-timers.ts'
 import { KIB, MIB } from '../../../engine/base/units.ts'
 import { sumOf } from '../../../net/cli/bench/statistics.ts'
 import { BLOCK_BYTES, DenseBlocks, TAKEN_MS } from '../../../workers/read/dense-blocks.ts'
-import { IN_FLIGHT_BYTES_MAX, IN_FLIGHT_COUNT_MAX } from '../../../workers/read/disk-limits.ts'
+import {
+  DiskLimits,
+  IN_FLIGHT_BYTES_MAX,
+  IN_FLIGHT_COUNT_MAX,
+} from '../../../workers/read/disk-limits.ts'
 import { LoadPipeline, type LoadReport } from '../../../workers/read/load-pipeline.ts'
 import { EXTENT_BYTES_MAX, extentsOf, type FileRanges } from '../../../workers/read/load-plan.ts'
 import { SeededRandom } from '../../helpers/seeded-random.ts'
@@ -128,7 +132,8 @@ it('covers ranges of any order and size before it counts them as read (seeded)',
 })
 
 it('requests nothing within a block that was just taken, and takes it again later', () => {
-  const blocks = new DenseBlocks({ isFast: true, requestBytes: 32 * KIB, sweepBytes: 0 })
+  const limits = { correctionCount: 0, isFast: true, requestBytes: 32 * KIB, sweepBytes: 0 }
+  const blocks = new DenseBlocks(limits)
   const extents = extentsOf([spread(25, 20 * KIB)])
   const [first, second] = [extents[0]!, extents[1]!]
   const [across] = extentsOf([spread(1, 0, BLOCK_BYTES - 1)])
@@ -138,4 +143,20 @@ it('requests nothing within a block that was just taken, and takes it again late
     expect([blocks.take(first, nowMs), blocks.take(second, nowMs)]).toEqual([0, undefined])
     expect([blocks.covers(second, nowMs), blocks.covers(across!, nowMs)]).toEqual([true, false])
   }
+})
+
+it.each([
+  { spacing: 160 * KIB, isTaken: false },
+  { spacing: 20 * KIB, isTaken: true },
+])('judges blocks again when a volume has less bandwidth than usual: %o', (row) => {
+  const limits = new DiskLimits()
+  const blocks = new DenseBlocks(limits)
+  const extents = extentsOf([spread(1000, row.spacing)])
+  // 500 requests per second, and then 10 MB.
+  limits.note(50, 50 * KIB, 100, 1)
+  blocks.add(extents, 1)
+  expect(blocks.take(extents[0]!, 1)).toBe(0)
+  limits.note(8, 4 * MIB, 420, 2)
+  blocks.review()
+  expect(blocks.take(extents[500]!, 2) !== undefined).toBe(row.isTaken)
 })
