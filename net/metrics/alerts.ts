@@ -40,6 +40,7 @@ function active(name: string): string {
  * Only targets that had this series in the last day: this Prometheus may watch others, too. A pod's
  * successor has its name, but another address, or none while it waits for a node or a volume. That
  * looks the same as a removal, so it counts only when no pod of a release is left, and for an hour.
+ * A pod with a successor is not gone, even if an upgrade has added the label of its release.
  */
 function down(name: string, series: string): string {
   const known = `(last_over_time(${series}[1d]) or ${active(name)})`
@@ -48,7 +49,8 @@ function down(name: string, series: string): string {
     `up == 0 and on (job, instance) ${known} ` +
     `or up{pod!=""} == 0 and on (job, namespace, pod) ${known} ` +
     `or group by (${release}) (last_over_time(${series}[1h]) ` +
-    'and on (job, instance) last_over_time(up{pod!=""}[1h])) ' +
+    'and on (job, instance) last_over_time(up{pod!=""}[1h]) ' +
+    'unless on (job, namespace, pod) up) ' +
     `unless on (${release}) up`
   )
 }

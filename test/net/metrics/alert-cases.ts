@@ -114,6 +114,14 @@ export const ALERT_CASES: readonly AlertCase[] = [
     series: { ...REPLACED_POD, [`up{${POD}, instance="new:5557"}`]: '_x3 1x20' },
     at: 10,
   },
+  {
+    name: 'BrokerDown',
+    series: {
+      ...REPLACED_POD,
+      [`up{${POD}, instance="new:5557", app_kubernetes_io_instance="mq"}`]: '_x3 1x20',
+    },
+    at: 10,
+  },
   ...['namespace', 'app_kubernetes_io_instance'].map((release) => ({
     name: 'NoMaster',
     series: {
