@@ -36,7 +36,7 @@ import type { Topic } from '../topics/topic.ts'
 import { isLiteTopic } from '../topics/topic-attributes.ts'
 import type { TopicConfigs } from '../topics/topic-configs.ts'
 import { Evictions, groupAndClientOf } from './evictions.ts'
-import { LiteGroup, type LiteGroupParts, type Subscriber } from './lite-group.ts'
+import { isAbsent, LiteGroup, type LiteGroupParts, type Subscriber } from './lite-group.ts'
 import { SavedSubscriptions } from './saved-subscriptions.ts'
 
 const CLIENT_ID_LENGTH_MAX = 256
@@ -137,7 +137,7 @@ export class LiteConsumers implements Capability {
     const names = namesOf(change)
     const offsets = new Map<string, number | undefined>()
     if (action === 'PARTIAL_ADD' && offsetOption !== undefined) {
-      this.#checkQuotas(quota, 0, names.size, 0)
+      checkClientQuota(quota, 0, names.size)
       for (const name of names) offsets.set(name, await startOf(light, name, offsetOption))
     }
     while (!light.isReady) await light.streams.whenReady()
@@ -212,16 +212,20 @@ export class LiteConsumers implements Capability {
       throw new BrokerError(ResponseCode.ILLEGAL_OPERATION, remark)
     }
     const isNew = (name: string) => !rules.isExclusive || group.subscribersOf(name).length === 0
+    const admit = (added: readonly string[]): void => {
+      checkClientQuota(rules.quota, client.names.size, added.length)
+      this.#makeRoom(() => added.filter(isNew).length)
+    }
     if (action === 'PARTIAL_REMOVE') {
       for (const name of names) group.remove(client, name, rules)
     } else if (action === 'COMPLETE_ADD') {
       const added = group.keepOnly(client, names, rules)
-      this.#checkQuotas(rules.quota, client.names.size, added.length, added.filter(isNew).length)
+      admit(added)
       group.restore(client, added, rules)
       for (const name of added) this.#claim(group, name)
     } else {
       const added = [...names].filter((name) => !client.names.has(name))
-      this.#checkQuotas(rules.quota, client.names.size, added.length, added.filter(isNew).length)
+      admit(added)
       for (const name of names) {
         group.add(client, name, rules, { offset: offsets.get(name), version, arrival })
       }
@@ -240,15 +244,23 @@ export class LiteConsumers implements Capability {
     offsets.commit(group.name, name, 0, light.streams.minOffset(id), 'a subscription')
   }
 
-  /** @param newCount those of the added names that no other client loses */
-  #checkQuotas(quota: number, ownCount: number, addedCount: number, newCount: number): void {
+  /**
+   * Absent clients give way to present ones, and subscribe again if they return.
+   * @param countNew counts the added names that no other client loses
+   */
+  #makeRoom(countNew: () => number): void {
     const countMax = this.#parts.config.liteSubscriptionCountMax
-    if (addedCount > 0 && ownCount + addedCount > quota) {
-      throw overQuota(`a client subscribes to at most ${quota} lite topics (lite.sub.client.quota)`)
+    const fits = (count: number) => count === 0 || this.totals.subscriptionCount + count <= countMax
+    const newCount = countNew()
+    if (fits(newCount)) return
+    for (const group of this.#openedMs === undefined ? [] : this.#groups.values()) {
+      for (const client of group.clients.values()) {
+        if (!isAbsent(client)) continue
+        group.leave(client)
+        if (fits(newCount) && fits(countNew())) return
+      }
     }
-    if (newCount > 0 && this.totals.subscriptionCount + newCount > countMax) {
-      throw overQuota(`the broker takes ${countMax} lite subscriptions (maxLiteSubscriptionCount)`)
-    }
+    throw overQuota(`the broker takes ${countMax} lite subscriptions (maxLiteSubscriptionCount)`)
   }
 
   #clientIn(group: LiteGroup, clientId: string): Subscriber {
@@ -336,6 +348,11 @@ export function knownGroup(groups: SubscriptionGroups, group: string): Subscript
 export function liteDisabled(): BrokerError {
   const remark = 'lite topics need the broker setting enableLmq=true'
   return new BrokerError(ResponseCode.ILLEGAL_OPERATION, remark)
+}
+
+function checkClientQuota(quota: number, ownCount: number, addedCount: number): void {
+  if (addedCount === 0 || ownCount + addedCount <= quota) return
+  throw overQuota(`a client subscribes to at most ${quota} lite topics (lite.sub.client.quota)`)
 }
 
 function namesOf({ action, liteTopicSet, topic }: LiteSubscriptionChange): Set<string> {

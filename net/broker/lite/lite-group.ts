@@ -155,7 +155,8 @@ export class LiteGroup {
     }
     if (client.names.has(name)) return
     const evicted = rules.isExclusive ? this.subscribersOf(name) : NOBODY
-    const start = claim.offset ?? (evicted.length > 0 && rules.resetsAtEviction ? 0 : undefined)
+    const isReset = rules.resetsAtEviction && !evicted.every(isAbsent)
+    const start = claim.offset ?? (isReset ? 0 : undefined)
     if (start !== undefined) this.#parts.pops.moveLight(this.name, name, start)
     for (const other of evicted)
       this.#evict(other, name, rules, claim.arrival, contest !== undefined)
@@ -299,6 +300,11 @@ export class LiteGroup {
 
 export function seenMsOf({ poppedMs, syncedMs }: Subscriber): number {
   return Math.max(syncedMs, poppedMs ?? syncedMs)
+}
+
+/** Whether a client of an earlier master has not called this one. It may have ended meanwhile. */
+export function isAbsent({ isInherited, poppedMs }: Subscriber): boolean {
+  return isInherited && poppedMs === undefined
 }
 
 function losesTo({ holder, version }: Contest, client: Subscriber, claim: Claim): boolean {

@@ -10,6 +10,7 @@ import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { ResponseCode } from '../../../../net/protocol/response-code.ts'
 import type { Fields } from '../../../helpers/request-of.ts'
 import { newName, RunningStandalone } from '../../../helpers/running-standalone.ts'
+import { temporaryFolder } from '../../../helpers/temporary-folder.ts'
 import { TestClock } from '../../../helpers/test-clock.ts'
 import { createGroup, createTopic, storedIn } from '../../grpc/broker-setup.ts'
 import { bodiesOf, receiveRequest, responsesOf } from '../../grpc/grpc-client.ts'
@@ -465,4 +466,26 @@ test('POP on a light queue redelivers in place, until a message is a dead letter
   expect(await light.pop()).toEqual([])
   expect(String((await light.deadLetter()).body)).toBe('fails')
   await expect.poll(() => light.committedOffset()).toBe(2)
+})
+
+test.for([
+  { attributes: { ...EXCLUSIVE, '+lite.sub.reset.offset.exclusive': 'true' } },
+  { attributes: {} },
+])('a client that has ended during a restart resets no name and uses no quota', async (row) => {
+  using folder = temporaryFolder('absent-client')
+  const options = { enableLmq: true, liteSubscriptionCountMax: 1 }
+  const start = () => RunningStandalone.start(options, { dataDirectory: folder.path })
+  const before = await start()
+  const topic = await createTopic(before, 'LITE')
+  const group = await createLiteGroup(before, topic, row.attributes)
+  const first = new LiteMember(before.server.grpcAddress, group, topic)
+  await (await first.subscribe('ann')).send('ann:0')
+  expect(await first.drain()).toEqual(['ann:0'])
+  await before[Symbol.asyncDispose]()
+
+  await using after = await start()
+  const second = new LiteMember(after.server.grpcAddress, group, topic)
+  await (await second.subscribe('ann')).send('ann:1')
+  expect(await second.drain()).toEqual(['ann:1'])
+  expect(await second.sync('PARTIAL_ADD', ['bo'])).toBe('LITE_SUBSCRIPTION_QUOTA_EXCEEDED')
 })
