@@ -1,7 +1,8 @@
 /**
  * Starts the threads of a library's store when it needs them. A thread takes longer to start than a
  * store to open, so until then its jobs run on the event loop (`local-jobs.ts`). That creates no
- * large files, so a store with those needs the threads from its first write on.
+ * large files, so a store with those needs the threads from its first write on. It also starts them
+ * when it stays open: later, its program may have lost the files or the rights that they need.
  *
  *   local ──need──▶ threads load, held at a gate ──ready──▶ local jobs end ──▶ gate opens
  *     ▲                         │ fails
@@ -26,6 +27,8 @@ const LOCAL_QUEUES_MAX = 16
 /** The largest next segment that a start creates on the event loop. */
 const LOCAL_SEGMENT_BYTES_MAX = 8 * MIB
 const RETRY_MS = 2000
+/** A store with large files is without threads for at most this long. */
+const BRIEF_MS = 100
 
 type Setup = Omit<WorkerSetup, 'state'>
 
@@ -61,7 +64,11 @@ class LateThreads implements StoreJobs {
   #attempt: Promise<void> | undefined
   /** Set while the last attempt has failed. */
   #retry: NodeJS.Timeout | undefined
+  #brief: NodeJS.Timeout | undefined
+  /** That of the attempt in progress. */
+  #gate: StartGate | undefined
   #mayPrepare: boolean
+  #hasWritten = false
   #isEnding = false
   #isUnreferenced = false
   #isFlushAlive = true
@@ -115,13 +122,30 @@ class LateThreads implements StoreJobs {
     return this.#isFlushAlive && (this.#threads?.isFlushAlive ?? true)
   }
 
+  onOpened(): void {
+    if (this.awaitsWrite) this.#brief = setTimeout(() => this.need(), BRIEF_MS).unref()
+  }
+
   onWritten(writtenOffset: number, queues: readonly object[]): void {
     if (this.#threads !== undefined) return
     this.#mayPrepare = false
     const written = this.#writtenQueues
+    const isFirst = !this.#hasWritten
+    this.#hasWritten = true
     for (const queue of queues.slice(0, LOCAL_QUEUES_MAX + 1 - written.size)) written.add(queue)
     const isMuch = writtenOffset - this.#setup.endOffset > LOCAL_BYTES_MAX
     if (isMuch || this.awaitsWrite || written.size > LOCAL_QUEUES_MAX) this.need()
+    if (isFirst && this.awaitsWrite && this.#launch.threads === 'own') this.#passFlushOn()
+  }
+
+  /**
+   * Lets the flush thread begin without the event loop, which the program may block next. No flush
+   * can be in progress here before the first write.
+   */
+  #passFlushOn(): void {
+    if (this.#gate === undefined) return
+    void this.#leaveLocal()
+    this.#gate.open('FLUSH')
   }
 
   need(): void {
@@ -184,13 +208,14 @@ class LateThreads implements StoreJobs {
 
   async #handOver(): Promise<void> {
     const gate = new StartGate()
+    this.#gate = gate
     const { config } = this.#setup
     const deaths: StoreError[] = []
     const onDeath = (cause: StoreError): void => {
       if (this.#threads === undefined) deaths.push(cause)
       else this.#launch.onDeath(cause)
     }
-    let threads: StoreThreads
+    let threads: StoreThreads | undefined
     try {
       const setup = { ...this.#setup, gate: gate.buffer, openedMs: this.#openedMs }
       threads = new StoreThreads(this.#state, setup, { ...this.#launch, onDeath })
@@ -198,7 +223,9 @@ class LateThreads implements StoreJobs {
       await threads.ready()
     } catch (error) {
       gate.cancel()
-      return this.#onNotStarted(error)
+      this.#gate = undefined
+      if (this.#local === undefined) await this.#takeFlushBack(threads?.flushFailure)
+      return this.#threads === undefined ? this.#onNotStarted(error) : undefined
     }
     await this.#leaveLocal()
     this.#threads = threads
@@ -211,6 +238,12 @@ class LateThreads implements StoreJobs {
     if (this.#isFlushAlive) gate.open('FLUSH')
     if (this.#retry !== undefined) this.#launch.onMessage({ kind: 'paused' })
     for (const cause of deaths) this.#launch.onDeath(cause)
+  }
+
+  /** @param failure that of the flush thread. A flush that has failed is never repeated */
+  async #takeFlushBack(failure: StoreError | undefined): Promise<void> {
+    if (failure !== undefined) return this.#onLocalDeath(failure)
+    await this.ready().catch((error: StoreError) => this.#onLocalDeath(error))
   }
 
   /** Appends and flushes go on. Calls that need a thread fail, as during any pause. */
@@ -245,6 +278,7 @@ class LateThreads implements StoreJobs {
 
   async #endAttempts(): Promise<void> {
     this.#isEnding = true
+    clearTimeout(this.#brief)
     clearTimeout(this.#retry)
     await this.#attempt
     clearTimeout(this.#retry)

@@ -1,4 +1,5 @@
 import { MessageChannel } from 'node:worker_threads'
+import type { StoreError } from '../../engine/base/errors.ts'
 import { processBudgets } from '../../engine/file/budgets.ts'
 import type { StoreConfig } from '../../engine/store/store-options.ts'
 import type { ToHousekeeping, ToReput, WorkerSetup } from '../threads/messages.ts'
@@ -10,9 +11,11 @@ import { WorkerHandle, type WorkerLaunch } from '../threads/worker-handle.ts'
 export const FIXED_DESCRIPTORS = { shared: 7, own: 19 } as const
 
 /** Whatever flushes, builds and keeps house for a store. */
-export type StoreJobs = Pick<StoreThreads, keyof StoreThreads> & {
+export type StoreJobs = Omit<StoreThreads, 'flushFailure'> & {
   /** For jobs that have no threads yet: these queues were written. */
   onWritten?(writtenOffset: number, queues: readonly object[]): void
+  /** For the same: the program has got its store. */
+  onOpened?(): void
   /** For the same: a caller waits for queues or index. */
   need?(): void
   /** For the same: only threads can create a segment, and the first write starts them. */
@@ -89,6 +92,11 @@ export class StoreThreads {
   /** Whether the log is still being flushed. */
   get isFlushAlive(): boolean {
     return this.#flush.isAlive
+  }
+
+  /** Why the flush thread has failed, if that was after its start. */
+  get flushFailure(): StoreError | undefined {
+    return this.#flush.failureAtWork
   }
 
   askHousekeeping(message: ToHousekeeping): void {

@@ -143,6 +143,7 @@ export class ThreadedStore extends Lifecycle {
     reportBuild(this.#logger, this, recovered)
     this.#allocator.start(recovered.segment, this.config, this.#threads.awaitsWrite)
     this.retention.start()
+    this.#threads.onOpened?.()
   }
 
   private constructor(start: StoreStart, hasReaders: boolean) {

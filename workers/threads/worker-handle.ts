@@ -24,6 +24,8 @@ export class WorkerHandle {
   readonly #ended: Deferred<void> = deferred()
   #isExpectedToEnd = false
   #hasFailed = false
+  #isStarted = false
+  #failureAtWork: StoreError | undefined
 
   constructor(job: JobLaunch, launch: WorkerLaunch) {
     this.#name = job.name
@@ -61,6 +63,11 @@ export class WorkerHandle {
     return !this.#hasFailed
   }
 
+  /** Why it has failed, if that was after its start. */
+  get failureAtWork(): StoreError | undefined {
+    return this.#failureAtWork
+  }
+
   post(message: object): void {
     this.#worker?.postMessage(message)
   }
@@ -83,8 +90,10 @@ export class WorkerHandle {
   }
 
   #receive(message: Report, launch: WorkerLaunch): void {
-    if (message.kind === 'ready') this.#ready.resolve()
-    else if (message.kind === 'failed') {
+    if (message.kind === 'ready') {
+      this.#isStarted = true
+      this.#ready.resolve()
+    } else if (message.kind === 'failed') {
       this.#fail(launch, new StoreError(message.code, message.message))
     } else launch.onMessage(message)
   }
@@ -98,6 +107,7 @@ export class WorkerHandle {
   #fail(launch: WorkerLaunch, error: StoreError): void {
     if (this.#hasFailed) return
     this.#hasFailed = true
+    if (this.#isStarted) this.#failureAtWork = error
     this.#ready.reject(error)
     launch.onDeath(error)
   }

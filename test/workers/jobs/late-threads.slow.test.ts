@@ -168,6 +168,27 @@ test('a large store gets its threads and its next segment at its first write', a
   expect(isClean()).toBe(true)
 })
 
+test('a large store that stays open starts its threads, while it still can', async () => {
+  const program = `
+    const store = await open({ size: 'large', segmentBytes: 9 * 2 ** 20 })
+    for (let n = 0; n < 200 && seen.threads === 0; n += 1) await sleep(50)
+    print(seen.threads)
+    await store.close()`
+  expect(await run(program)).toBe(3)
+})
+
+test('a large store flushes its first write while the event loop is blocked', async () => {
+  const program = `
+    const store = await open({ size: 'large', segmentBytes: 9 * 2 ** 20 })
+    await store.append({ topic: 'T', body: 'x'.repeat(100_000) })
+    const word = new Int32Array(new SharedArrayBuffer(4))
+    for (let n = 0; n < 200 && store.flushedOffset === 0; n += 1) Atomics.wait(word, 0, 0, 50)
+    print(store.flushedOffset > 100_000)
+    await store.close()`
+  expect(await run(program)).toBe(true)
+  expect(isClean()).toBe(true)
+})
+
 test('a large, trimmed store leaves the ends of its queues to a thread', async () => {
   const opening = `
     const store = await open({ size: 'large', segmentBytes: 9 * 2 ** 20, index: false })`
