@@ -8,7 +8,13 @@ export type { StreamName } from './library/arguments.ts'
 export type { CommitOptions, ExpectedEnd } from './library/commit.ts'
 export type { QueryRange } from './library/key-query.ts'
 export type { AppendResult } from './library/log-appender.ts'
-export type { LogBody, LogInput, LogMessage, MessageFields } from './library/log-message.ts'
+export type {
+  AnyKeys,
+  LogBody,
+  LogInput,
+  LogMessage,
+  MessageFields,
+} from './library/log-message.ts'
 export type {
   LogQueue,
   QueueEntry,

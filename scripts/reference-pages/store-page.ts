@@ -8,6 +8,7 @@ const SECTIONS: Readonly<Record<string, readonly string[]>> = {
   Writing: [
     'LogInput',
     'MessageFields',
+    'AnyKeys',
     'LogBody',
     'LogMessage',
     'AppendResult',

@@ -25,7 +25,7 @@ import { Backpressure } from './backpressure.ts'
 import { type CommitOptions, commit } from './commit.ts'
 import { checkQuery, type QueryRange, queryByKey } from './key-query.ts'
 import { type AppendResult, LogAppender } from './log-appender.ts'
-import type { LogInput } from './log-message.ts'
+import type { AnyKeys, LogInput } from './log-message.ts'
 import { type LogQueue, type QueueOptions, type Scanner, writableQueue } from './log-queue.ts'
 import { type KeyedMessage, type LazyRecord, type LogRecord, withOwnBodies } from './log-record.ts'
 import type { LogRange, QueueRange, StreamRange } from './log-source.ts'
@@ -130,7 +130,7 @@ export class LogStore extends BackgroundLifecycle {
    * @throws `STORE_MESSAGE_ILLEGAL`, `STORE_CONFLICT`, `STORE_FULL`, `STORE_SPACE_SHORT`,
    * `STORE_DISK_FULL`, or why the store is read-only
    */
-  append(message: LogInput): Promise<AppendResult> {
+  append(message: AnyKeys<LogInput>): Promise<AppendResult> {
     try {
       this.#assertOpen()
       return this.#appender.append(message)
@@ -145,7 +145,7 @@ export class LogStore extends BackgroundLifecycle {
    * rejected, or the process is killed, earlier ones may be stored.
    * @throws as `append`
    */
-  async appendBatch(messages: Iterable<LogInput>): Promise<AppendResult[]> {
+  async appendBatch(messages: Iterable<AnyKeys<LogInput>>): Promise<AppendResult[]> {
     this.#assertOpen()
     return this.#appender.appendBatch(listOf('messages', messages))
   }
@@ -156,7 +156,10 @@ export class LogStore extends BackgroundLifecycle {
    * 4 MiB, and into one segment.
    * @throws `STORE_CONFLICT` when a queue or stream does not end where it should; as `append`
    */
-  async commit(messages: Iterable<LogInput>, options: CommitOptions = {}): Promise<AppendResult[]> {
+  async commit(
+    messages: Iterable<AnyKeys<LogInput>>,
+    options: CommitOptions = {},
+  ): Promise<AppendResult[]> {
     this.#assertOpen()
     return commit(this.#parts, messages, options)
   }

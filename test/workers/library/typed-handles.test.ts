@@ -88,6 +88,7 @@ test('one key may be a text, and the results of a query have their keys and tag'
   await using store = await openStore(folder.path, OPTIONS)
   await store.append({ topic: 'T', body: '1', keys: 'order-1', tags: 'paid' })
   await store.queue('T').append(2, { keys: 'order-1' })
+  expect(store.queue('T').message(3, { keys: 'order-1' }).keys).toEqual(['order-1'])
   const expected = [
     { keys: ['order-1'], tags: 'paid' },
     { keys: ['order-1'], tags: undefined },
