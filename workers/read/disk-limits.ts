@@ -63,7 +63,7 @@ export class DiskLimits {
   readonly #bytes = new Rate()
   #endedCount = 0
   #hasFailed = false
-  #sum = { count: 0, bytes: 0, waitedMs: 0 }
+  #sum = { count: 0, bytes: 0, largestBytes: 0, waitedMs: 0 }
 
   /** Whether so much in flight tells the disk's limits, and not only its latency. */
   isBusy(inFlightCount: number, inFlightBytes: number): boolean {
@@ -71,20 +71,23 @@ export class DiskLimits {
   }
 
   /** Notes requests that have ended while the disk was busy. */
-  note(count: number, bytes: number, waitedMs: number, nowMs: number): void {
+  note(count: number, bytes: number, waitedMs: number, nowMs: number, largestBytes = 0): void {
     const sum = this.#sum
     sum.count += count
     sum.bytes += bytes
+    sum.largestBytes = Math.max(sum.largestBytes, largestBytes)
     sum.waitedMs += waitedMs
     this.#endedCount += count
     if (sum.waitedMs >= SAMPLE_MS && (sum.count >= SAMPLE_COUNT || sum.bytes >= SAMPLE_BYTES)) {
       const meanBytes = sum.bytes / sum.count
       const bytesPerMs = sum.bytes / sum.waitedMs
-      if (meanBytes < SMALL_BYTES) this.#requests.note(sum.count / sum.waitedMs, nowMs)
+      // With little bandwidth, one large request takes as long as many small ones.
+      const areSmall = meanBytes < SMALL_BYTES && sum.largestBytes < LARGE_BYTES
+      if (areSmall) this.#requests.note(sum.count / sum.waitedMs, nowMs)
       // A low sample would end the large requests that could correct it.
       const isPeak = bytesPerMs >= (this.#bytes.at(nowMs) ?? 0)
       if (meanBytes >= LARGE_BYTES && isPeak) this.#noteBandwidth(bytesPerMs, nowMs)
-      this.#sum = { count: 0, bytes: 0, waitedMs: 0 }
+      this.#sum = { count: 0, bytes: 0, largestBytes: 0, waitedMs: 0 }
     }
     this.update(nowMs)
   }

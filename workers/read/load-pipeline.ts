@@ -139,7 +139,8 @@ export class LoadPipeline {
     if (!areMapped) endMs = performance.now()
     if (this.#limits.isBusy(count, bytes)) {
       const [endedCount, endedBytes] = [count - this.#inFlightCount, bytes - this.#inFlightBytes]
-      this.#limits.note(endedCount, endedBytes, endMs - startMs, endMs)
+      const largestBytes = batch.reduce((most, one) => Math.max(most, one.askedBytes), 0)
+      this.#limits.note(endedCount, endedBytes, endMs - startMs, endMs, largestBytes)
       this.#dense.review()
     }
     return true

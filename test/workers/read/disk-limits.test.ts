@@ -145,6 +145,22 @@ test('reads only the pages of a sparse backlog on a fast disk', () => {
   expect(volume.readBytes).toBeLessThanOrEqual(4096 * 2 * PAGE_BYTES)
 })
 
+test.each([4e6, 6e6, 8e6, 10e6])(
+  'reads little besides a sparse backlog of many queues, with %i bytes per second',
+  (bytesPerSecond) => {
+    const [queueCount, stride] = [64, 41_000]
+    const volume = new Volume(500, bytesPerSecond)
+    const pipeline = new LoadPipeline(volume, () => undefined)
+    for (let id = 0; id < queueCount; id += 1) {
+      const list = Array.from({ length: LIST_COUNT }, (_, at) => id + at * queueCount)
+      const ranges = list.flatMap((number) => [number * stride, 4 * KIB])
+      pipeline.add({ id, files: [{ path: 'log', ranges }] })
+    }
+    while (pipeline.step());
+    expect(volume.readBytes / (queueCount * LIST_COUNT * stride)).toBeLessThan(0.35)
+  },
+)
+
 test('sweeps a dense backlog on a fast disk, in the order of the log', () => {
   const volume = new Volume(100_000, 1e9)
   catchUp(volume, KIB, 0.1, 8192)
