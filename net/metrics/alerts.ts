@@ -128,6 +128,8 @@ const RULES = [
     ...ofHealth(
       'NoMaster',
       'max by (cluster, node_id) (agena_replication_master) == 0 ' +
+        // The master of such a slave runs in another namespace or release.
+        'unless on (cluster, node_id) agena_replication_master_connected == 1 ' +
         `or max by (cluster, node_id) (${problems('NoMaster')}) ` +
         // Service discovery drops the targets of brokers that are gone.
         'or max by (cluster, node_id) (agena_namesrv_master_registered{cluster!=""}) == 0',
@@ -341,10 +343,11 @@ const RULES = [
   },
   {
     name: 'NobodyConsumes',
-    // It starts only for groups that had a consumer in the last three days.
+    // It starts only for groups that had a consumer in the last three days. An upgrade may have
+    // added the label of the release since then.
     expression:
       `rocketmq_consumer_lag_messages > 0 ${ON_MASTERS} ` +
-      'and on (cluster, node_id, consumer_group) ' +
+      'and on (namespace, cluster, node_id, consumer_group) ' +
       `(last_over_time(rocketmq_consumer_connections[3d]) or ${active('NobodyConsumes')}) ` +
       'unless on (cluster, node_id, consumer_group) rocketmq_consumer_connections > 0',
     duration: '5m',

@@ -122,6 +122,15 @@ export const ALERT_CASES: readonly AlertCase[] = [
     },
     at: 10,
   },
+  {
+    name: 'NoMaster',
+    series: {
+      [`agena_replication_master{${BROKER}, namespace="east"}`]: '1x20',
+      [`agena_replication_master{${BROKER}, namespace="west"}`]: '0x20',
+      [`agena_replication_master_connected{${BROKER}, namespace="west"}`]: '1x20',
+    },
+    at: 5,
+  },
   ...['namespace', 'app_kubernetes_io_instance'].map((release) => ({
     name: 'NoMaster',
     series: {
@@ -255,6 +264,16 @@ export const ALERT_CASES: readonly AlertCase[] = [
     labels: IN_ORDERS,
   },
   { name: 'NobodyConsumes', series: { [LAG]: '5+1x20', [CONNECTED]: '1x20' }, at: 15 },
+  {
+    name: 'NobodyConsumes',
+    series: {
+      [LAG.replace('}', ', app_kubernetes_io_instance="mq"}')]: '_x3 5x20',
+      [CONNECTED]: '1 1 stale',
+    },
+    at: 15,
+    summary: 'billing has no consumer, and a lag of 5 on Orders',
+    labels: { ...IN_ORDERS, app_kubernetes_io_instance: 'mq' },
+  },
   {
     name: 'SubscriptionsDiffer',
     series: onBoth({ [conflict('subscriptions')]: '1x20' }),
