@@ -213,7 +213,7 @@ export class LiteConsumers implements Capability {
     }
     const isNew = (name: string) => !rules.isExclusive || group.subscribersOf(name).length === 0
     const admit = (added: readonly string[]): void => {
-      checkClientQuota(rules.quota, client.names.size, added.length)
+      checkClientQuota(rules.quota, client.names.size - client.unconfirmed.size, added.length)
       this.#makeRoom(() => added.filter(isNew).length)
     }
     if (action === 'PARTIAL_REMOVE') {

@@ -50,6 +50,8 @@ export interface Subscriber {
   readonly key: string
   readonly ready: ReadySet
   readonly names: Set<string>
+  /** Those of its names that only an earlier master knew. It may have given them up since. */
+  readonly unconfirmed: Set<string>
   /** When it has added, removed or lost names within {@link CROSSING_MS}, oldest first. */
   readonly changes: Map<string, number>
   syncedMs: number
@@ -118,6 +120,7 @@ export class LiteGroup {
       key,
       ready: this.wildcard ?? new ReadySet(this.#parts.light),
       names: new Set(),
+      unconfirmed: new Set(),
       changes: new Map(),
       syncedMs: nowMs,
       poppedMs: undefined,
@@ -153,14 +156,16 @@ export class LiteGroup {
       this.#contests.delete(name)
       this.#contests.set(name, { holder: client, version, untilMs: performance.now() + CONTEST_MS })
     }
+    if (client.unconfirmed.has(name)) this.#unlink(client, name)
     if (client.names.has(name)) return
     const evicted = rules.isExclusive ? this.subscribersOf(name) : NOBODY
-    const isReset = rules.resetsAtEviction && !evicted.every(isAbsent)
+    const isReset = rules.resetsAtEviction && evicted.some((one) => !one.unconfirmed.has(name))
     const start = claim.offset ?? (isReset ? 0 : undefined)
     if (start !== undefined) this.#parts.pops.moveLight(this.name, name, start)
     for (const other of evicted)
       this.#evict(other, name, rules, claim.arrival, contest !== undefined)
     noteChange(client, name)
+    this.#dropUnconfirmed(name)
     this.#link(client, name)
   }
 
@@ -178,6 +183,7 @@ export class LiteGroup {
     for (const name of client.names) {
       if (!names.has(name) && !changes.has(name)) this.#unlink(client, name)
     }
+    client.unconfirmed.clear()
     if (!rules.isExclusive) evictions.removeClient(key)
     const lost = evictions.of(key)
     for (const name of lost) if (!names.has(name) && !changes.has(name)) evictions.remove(key, name)
@@ -193,6 +199,8 @@ export class LiteGroup {
     for (const name of names) {
       const evicted = rules.isExclusive ? this.subscribersOf(name) : NOBODY
       for (const other of evicted) this.#evict(other, name, rules, 'late', false)
+      if (client.isInherited) client.unconfirmed.add(name)
+      else this.#dropUnconfirmed(name)
       this.#link(client, name)
     }
   }
@@ -276,6 +284,13 @@ export class LiteGroup {
     return light.isReady && pops.isLightReady(this.name, name)
   }
 
+  /** A new subscriber may be their successor. If not, their next repetition brings the name back. */
+  #dropUnconfirmed(name: string): void {
+    for (const other of this.subscribersOf(name)) {
+      if (other.unconfirmed.has(name)) this.#unlink(other, name)
+    }
+  }
+
   #link(client: Subscriber, name: string): void {
     client.names.add(name)
     this.#parts.evictions.remove(client.key, name)
@@ -291,6 +306,7 @@ export class LiteGroup {
     if (others.length === 0) this.#byName.delete(name)
     else this.#byName.set(name, others)
     client.names.delete(name)
+    client.unconfirmed.delete(name)
     client.ready.delete(name)
     this.#parts.totals.subscriptionCount -= 1
     this.#parts.subscriptions.remove(client.key, name)

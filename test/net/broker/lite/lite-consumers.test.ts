@@ -489,3 +489,25 @@ test.for([
   expect(await second.drain()).toEqual(['ann:1'])
   expect(await second.sync('PARTIAL_ADD', ['bo'])).toBe('LITE_SUBSCRIPTION_QUOTA_EXCEEDED')
 })
+
+test('names that a client has given up during a restart take nothing from it or others', async () => {
+  using folder = temporaryFolder('stale-names')
+  const start = () => RunningStandalone.start({ enableLmq: true }, { dataDirectory: folder.path })
+  const before = await start()
+  const topic = await createTopic(before, 'LITE')
+  const group = await createLiteGroup(before, topic, { '+lite.sub.client.quota': '3' })
+  const connect = ({ server }: RunningStandalone, clientId: string) =>
+    new LiteMember(server.grpcAddress, group, topic, { clientId })
+  const early = await connect(before, 'one').subscribe('ann', 'bo', 'cy')
+  await early.send('ann:0')
+  expect(await early.drain()).toEqual(['ann:0'])
+  await before[Symbol.asyncDispose]()
+
+  await using after = await start()
+  const [one, other] = [connect(after, 'one'), connect(after, 'other')]
+  await one.subscribe('di')
+  expect(await one.sync('PARTIAL_ADD', ['ann'], { tailN: 1 })).toBe('OK')
+  await (await other.subscribe('bo')).send('bo:0', 'cy:0')
+  expect((await one.drain()).sort()).toEqual(['ann:0', 'cy:0'])
+  expect(await other.drain()).toEqual(['bo:0'])
+})
