@@ -92,7 +92,7 @@ export const KILL_MUTANTS: readonly Mutant[] = [
     'transaction-halves-not-restored',
     `${TRANSACTION}/restore-transactions.ts`,
     'table.open(next, half)',
-    'table.ended(next)',
+    'void half; table.ended(next)',
   ),
   mutant(
     'transaction-rollback-delivered',
