@@ -284,7 +284,7 @@ export class LiteGroup {
     return light.isReady && pops.isLightReady(this.name, name)
   }
 
-  /** A new subscriber may be their successor. If not, their next repetition brings the name back. */
+  /** A new subscriber may be their successor. If not, they get the name back when they repeat. */
   #dropUnconfirmed(name: string): void {
     for (const other of this.subscribersOf(name)) {
       if (other.unconfirmed.has(name)) this.#unlink(other, name)

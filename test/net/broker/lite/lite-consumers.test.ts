@@ -490,7 +490,7 @@ test.for([
   expect(await second.sync('PARTIAL_ADD', ['bo'])).toBe('LITE_SUBSCRIPTION_QUOTA_EXCEEDED')
 })
 
-test('names that a client has given up during a restart take nothing from it or others', async () => {
+test('names that a client has given up during a restart hinder nobody', async () => {
   using folder = temporaryFolder('stale-names')
   const start = () => RunningStandalone.start({ enableLmq: true }, { dataDirectory: folder.path })
   const before = await start()
