@@ -17,7 +17,7 @@ const DEEP_MS = 8
 const DEEP_BYTES_MAX = 4 * MIB
 export const SWEEP_BYTES_MAX = DEEP_BYTES_MAX / 2
 /** The CPU time of a request is worth the first number, and volumes split larger ones. */
-const REQUEST_BYTES_MIN = 32 * KIB
+export const REQUEST_BYTES_MIN = 32 * KIB
 const REQUEST_BYTES_MAX = 256 * KIB
 /** The bandwidth of a usual volume, until a sample tells. */
 const USUAL_BYTES_PER_MS = 125_000
@@ -31,6 +31,8 @@ const SAMPLE_BYTES = 4 * MIB
 const SMALL_BYTES = 48 * KIB
 const LARGE_BYTES = 224 * KIB
 export const SAMPLE_VALID_MS = 10_000
+/** A request rate is confirmed if the sample before it was at most so many times as high. */
+const CONFIRMING_RATIO = 2
 
 /** The last sample, per millisecond. */
 class Rate {
@@ -41,6 +43,10 @@ class Rate {
   note(rate: number, nowMs: number): void {
     this.last = rate
     this.#untilMs = nowMs + SAMPLE_VALID_MS
+  }
+
+  expire(): void {
+    this.#untilMs = 0
   }
 
   at(nowMs: number): number | undefined {
@@ -63,6 +69,7 @@ export class DiskLimits {
   readonly #bytes = new Rate()
   #endedCount = 0
   #hasFailed = false
+  #isRateConfirmed = false
   #sum = { count: 0, bytes: 0, largestBytes: 0, waitedMs: 0 }
 
   /** Whether so much in flight tells the disk's limits, and not only its latency. */
@@ -83,7 +90,7 @@ export class DiskLimits {
       const bytesPerMs = sum.bytes / sum.waitedMs
       // With little bandwidth, one large request takes as long as many small ones.
       const areSmall = meanBytes < SMALL_BYTES && sum.largestBytes < LARGE_BYTES
-      if (areSmall) this.#requests.note(sum.count / sum.waitedMs, nowMs)
+      if (areSmall) this.#noteRequests(sum.count / sum.waitedMs, nowMs)
       // A low sample would end the large requests that could correct it.
       const isPeak = bytesPerMs >= (this.#bytes.at(nowMs) ?? 0)
       if (meanBytes >= LARGE_BYTES && isPeak) this.#noteBandwidth(bytesPerMs, nowMs)
@@ -92,9 +99,16 @@ export class DiskLimits {
     this.update(nowMs)
   }
 
+  #noteRequests(countPerMs: number, nowMs: number): void {
+    this.#isRateConfirmed = this.#requests.last <= CONFIRMING_RATIO * countPerMs
+    this.#requests.note(countPerMs, nowMs)
+  }
+
   #noteBandwidth(bytesPerMs: number, nowMs: number): void {
     const { requestBytes } = this
     this.#bytes.note(bytesPerMs, nowMs)
+    // A fast disk is seldom short of requests. It may only have paused.
+    if (bytesPerMs >= FAST_BYTES_PER_MS && !this.#isRateConfirmed) this.#requests.expire()
     this.update(nowMs)
     if (this.requestBytes < requestBytes) this.correctionCount += 1
   }

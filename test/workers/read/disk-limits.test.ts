@@ -161,6 +161,18 @@ test.each([4e6, 6e6, 8e6, 10e6])(
   },
 )
 
+test('a pause of a fast disk does not make it read the whole log for long', () => {
+  const volume = new Volume(50_000, 500e6)
+  const map = volume.map.bind(volume)
+  volume.map = (ranges) => {
+    volume.map = map
+    volume.nowMs += 150
+    return volume.map(ranges)
+  }
+  catchUp(volume, KIB, 0.02, 65_536)
+  expect(volume.readBytes / (65_536 * 50 * KIB)).toBeLessThan(0.3)
+})
+
 test('sweeps a dense backlog on a fast disk, in the order of the log', () => {
   const volume = new Volume(100_000, 1e9)
   catchUp(volume, KIB, 0.1, 8192)
