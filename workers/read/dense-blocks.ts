@@ -13,7 +13,7 @@
 import { alignDown, KIB, MIB, PAGE_BYTES } from '../../engine/base/units.ts'
 import { DRIVEN_BYTES_MAX } from '../../engine/file/hints.ts'
 import { CACHED_MS } from '../../engine/read/resident-blocks.ts'
-import { type DiskLimits, SWEEP_BYTES_MAX } from './disk-limits.ts'
+import { type DiskLimits, REQUEST_BYTES_MIN, SWEEP_BYTES_MAX } from './disk-limits.ts'
 import type { Extent } from './load-plan.ts'
 
 export const BLOCK_BYTES = 512 * KIB
@@ -28,6 +28,9 @@ const HOLE_BYTES_MAX = 4 * BLOCK_BYTES
 export const REACH_BYTES = SWEEP_BYTES_MAX + DRIVEN_BYTES_MAX
 const EXPECTED_BYTES_MAX = 128 * MIB
 const RUNS_MAX = 16
+const WRONG_SHARE = 0.9
+/** A first sample of the bandwidth can be this many times too low. */
+const SAMPLE_ERROR = 2
 const PAGES_PER_WORD = 16
 
 class Block {
@@ -48,6 +51,10 @@ class Block {
     this.pages[word]! |= bit
     this.requestCount += 1
     this.lengthBytes += lengthBytes
+  }
+
+  isWorthReading(requestBytes: number): boolean {
+    return Math.max(this.requestCount * requestBytes, this.lengthBytes) >= BLOCK_BYTES
   }
 }
 
@@ -89,14 +96,21 @@ export class DenseBlocks {
     }
   }
 
-  /** Withdraws the verdicts that rested on too high a bandwidth. Call it after each sample. */
+  /**
+   * Withdraws the verdicts if they rested on a wrong guess of the limits. Many requests are not
+   * known yet, so a few blocks that stay dense speak for the others. Call it after each sample.
+   */
   review(): void {
     if (this.#correctionCount === this.#limits.correctionCount) return
     this.#correctionCount = this.#limits.correctionCount
     const blocks = [...this.#byPath.values()].flatMap((byNumber) => [...byNumber.values()])
     const dense = blocks.filter(({ isDense }) => isDense)
-    for (const block of dense) block.isDense = this.#isWorthReading(block)
-    if (dense.filter(({ isDense }) => isDense).length <= dense.length / 2) this.#runs = []
+    const { requestBytes } = this.#limits
+    const mostBytes = requestBytes > REQUEST_BYTES_MIN ? SAMPLE_ERROR * requestBytes : requestBytes
+    const wrong = dense.filter((block) => !block.isWorthReading(mostBytes))
+    if (wrong.length < WRONG_SHARE * dense.length) return
+    for (const block of wrong) block.isDense = false
+    this.#runs = []
   }
 
   /** Whether the block of an extent was taken so long ago that it may have left memory again. */
@@ -166,12 +180,8 @@ export class DenseBlocks {
     })
   }
 
-  #isWorthReading({ lengthBytes, requestCount }: Block): boolean {
-    return Math.max(requestCount * this.#limits.requestBytes, lengthBytes) >= BLOCK_BYTES
-  }
-
   #judge(block: Block, extent: Extent, nowMs: number): void {
-    block.isDense = this.#isWorthReading(block)
+    block.isDense = block.isWorthReading(this.#limits.requestBytes)
     if (block.isDense) this.#extendRun(extent, nowMs)
   }
 
