@@ -201,5 +201,6 @@ test('the query thread ends: its query fails, and the next one succeeds', async 
   expect((await dying.query('m7')).code).toBe(ResponseCode.SUCCESS)
   expect((await dying.send()).code).toBe(ResponseCode.SUCCESS)
   expect((await dying.pull()).code).toBe(ResponseCode.SUCCESS)
-  expect((await dying.broker.stop()).exitCode).toBe(0)
+  const end = await dying.broker.stop()
+  expect(end.exitCode, end.stderr).toBe(0)
 })

@@ -2,6 +2,7 @@ import { closeSync, openSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import type { Piscina } from 'piscina'
 import { type Deferred, deferred } from '../../engine/base/deferred.ts'
+import { setImmediate } from '../../engine/base/real-timers.ts'
 import {
   assertRoomForThread,
   hasRoomForThread,
@@ -68,12 +69,22 @@ export class TaskThread<Task, Result> {
       idleTimeout: this.#idleMs,
     })
     // Piscina emits the errors that it cannot attribute to a task. Unhandled, they end the process.
-    pool.on('error', (error: Error) => {
-      if (this.#pool !== pool) return
-      this.#pool = undefined
-      for (const { reject } of this.#running) reject(error)
-      this.#destroyed = Promise.allSettled([this.#destroyed, pool.destroy()])
-    })
+    pool.on('error', (error: Error) => this.#abandon(pool, error))
+    // It would leave queued tasks waiting until a new one starts a thread.
+    pool.on('workerDestroy', () => setImmediate(() => this.#abandonIfStranded(pool)))
     return pool
+  }
+
+  /** Call it a turn after the thread's end, when the exact reason has reached whom it can. */
+  #abandonIfStranded(pool: Piscina<Task, Result>): void {
+    if (pool.threads.length > 0 || pool.queueSize === 0) return
+    this.#abandon(pool, new Error('the thread ended before it began the task'))
+  }
+
+  #abandon(pool: Piscina<Task, Result>, error: Error): void {
+    if (this.#pool !== pool) return
+    this.#pool = undefined
+    for (const { reject } of this.#running) reject(error)
+    this.#destroyed = Promise.allSettled([this.#destroyed, pool.destroy()])
   }
 }

@@ -29,6 +29,19 @@ test('a thread that fails to load, throws or exits is replaced', async () => {
   await thread.close()
 })
 
+test('a thread that exits rejects the tasks that it has not begun', async () => {
+  using folder = temporaryFolder()
+  const path = join(folder.path, 'task.mjs')
+  const thread = new TaskThread<string, number>(pathToFileURL(path), 10_000)
+  writeFileSync(path, 'process.exit(3)')
+  await expect(thread.run('1')).rejects.toThrow('before it began')
+  writeFileSync(path, 'export default (code) => eval(code)')
+  const reasons = ['process.exit(3)', '1'].map((code) => thread.run(code).catch(String))
+  expect((await Promise.all(reasons)).join()).toMatch(/code: 3.*before it began/)
+  expect(await thread.run('2 + 2')).toBe(4)
+  await thread.close()
+})
+
 test('closing waits for a task whose thread is still loading', async () => {
   using folder = temporaryFolder()
   const path = join(folder.path, 'task.mjs')
