@@ -8,14 +8,17 @@ import { KIB, MIB } from '../../../engine/base/units.ts'
 import { LOADED_MS_MAX } from '../../../engine/file/loaded-pages.ts'
 import { SlowDisk, whyNoSlowDisk } from '../../../scripts/slow-disk/slow-disk.ts'
 import { openReader, openStore } from '../../../workers/index.ts'
+import { BLOCK_BYTES } from '../../../workers/read/dense-blocks.ts'
 import { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 
-const COUNT = 1000
+const COUNT = 300
+/** A disk that seems short of requests gets one for a whole block, but never for one record. */
+const GAP_BYTES = BLOCK_BYTES
 const BODIES = Array.from({ length: COUNT }, (_, index) => `${index} `.padEnd(KIB, 'x'))
 const OPTIONS = { segmentBytes: 16 * MIB, blockHashBytesPerSecond: 0 }
 const why = whyNoSlowDisk()
 
-describe.skipIf(why !== '')(`a topic with 2 % of the log${why}`, () => {
+describe.skipIf(why !== '')(`a topic whose records lie far apart${why}`, () => {
   let disk: SlowDisk
   let path: string
 
@@ -25,7 +28,7 @@ describe.skipIf(why !== '')(`a topic with 2 % of the log${why}`, () => {
     await using store = await openStore(path, OPTIONS)
     for (const body of BODIES) {
       await store.append({ topic: 'rare', stream: 'one', keys: ['key'], body })
-      await store.append({ topic: 'bulk', body: Buffer.alloc(50 * KIB) })
+      await store.append({ topic: 'bulk', body: Buffer.alloc(GAP_BYTES) })
     }
   })
   afterAll(() => disk[Symbol.dispose]())
