@@ -5,6 +5,7 @@
  */
 import { describe, expect, it, test } from 'vitest'
 import { FAILED_SEEDS } from '../helpers/failed-seeds.ts'
+import { unlessGate } from '../helpers/rotation.ts'
 import { EventCounts } from './power-loss/event-counts.ts'
 import { plantedBugs } from './power-loss/planted-bugs.ts'
 import { type PowerLossOptions, PowerLossRun } from './power-loss/power-loss-run.ts'
@@ -50,7 +51,7 @@ test.each(FAILED_SEEDS['power-loss'])(
 )
 
 describe('the checker finds a store that', () => {
-  it.each(Object.entries(plantedBugs))('%s', (name, bug) => {
+  it.each(unlessGate(...Object.entries(plantedBugs)))('%s', (name, bug) => {
     expect(firstFailure({ bug }, FIRST_SEEDS[name])).toBeInstanceOf(Error)
   })
 

@@ -28,9 +28,14 @@ export function rotating<T>(variations: readonly T[], count = 1): T[] {
   )
 }
 
+/** Whether this is `.ci/run` without `--full`. */
+export function isGate(): boolean {
+  return process.env['AGENA_GATE'] === '1'
+}
+
 /** Variations that the gate leaves out, because another one tests the same guarantee. */
 export function unlessGate<T>(...variations: T[]): T[] {
-  return process.env['AGENA_GATE'] === '1' ? [] : variations
+  return isGate() ? [] : variations
 }
 
 function integerOf(variable: string): number | undefined {

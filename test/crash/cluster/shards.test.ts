@@ -4,7 +4,7 @@
  */
 import { expect, test } from 'vitest'
 import { isLong } from '../../helpers/crash-lane.ts'
-import { firstSeed } from '../../helpers/rotation.ts'
+import { firstSeed, isGate } from '../../helpers/rotation.ts'
 import { findProgram } from '../../helpers/server-program.ts'
 import { batches } from './capabilities/batches.ts'
 import { broadcastConsumers } from './capabilities/broadcast-consumers.ts'
@@ -20,6 +20,7 @@ import { ShardedBroker } from './servers/sharded-broker.ts'
 
 const { AGENA_SEED, AGENA_SCHEDULE } = process.env
 const SEED_COUNT = isLong && AGENA_SEED === undefined ? 20 : 1
+const IS_COVERING = AGENA_SCHEDULE === undefined && !isGate()
 
 const SHARDS: Setup<ShardedBroker> = {
   create: (folder, findings) => ShardedBroker.create(folder, findings),
@@ -40,7 +41,7 @@ const OPENING = `
 
 function* scheduleOf(seed: number, operations: Operations, effective: readonly Step[]) {
   yield* parseSchedule(AGENA_SCHEDULE ?? OPENING, operations)
-  if (AGENA_SCHEDULE !== undefined) return
+  if (!IS_COVERING) return
   yield* coveringSchedule(seed, operations, effective)
   if (isLong) yield* generateSchedule(seed, operations)
 }
@@ -53,6 +54,5 @@ test.each(seeds)(`shards break no rule, with AGENA_SEED=%i${note}`, options, asy
   const result = await runCluster(SHARDS, (...all) => scheduleOf(seed, ...all), undefined)
   console.log(result.summary)
   if (result.findings.length > 0) expect.fail(describeFindings(result))
-  const missing = AGENA_SCHEDULE === undefined ? uncovered(result.operations, result.effective) : []
-  expect(missing).toEqual([])
+  if (IS_COVERING) expect(uncovered(result.operations, result.effective)).toEqual([])
 })
