@@ -32,10 +32,11 @@ const WRONG_SHARE = 0.9
 /** A first sample of the bandwidth can be this many times too low. */
 const SAMPLE_ERROR = 2
 const PAGES_PER_WORD = 16
+const NO_PAGES = Array.from({ length: BLOCK_BYTES / PAGE_BYTES / PAGES_PER_WORD }, () => 0)
 
 class Block {
   /** A bit for each page in which a request begins. */
-  readonly pages = new Uint16Array(BLOCK_BYTES / PAGE_BYTES / PAGES_PER_WORD)
+  readonly pages = NO_PAGES.slice()
   requestCount = 0
   lengthBytes = 0
   isDense = false
@@ -111,6 +112,13 @@ export class DenseBlocks {
     if (wrong.length < WRONG_SHARE * dense.length) return
     for (const block of wrong) block.isDense = false
     this.#runs = []
+  }
+
+  /** Whether an extent needs a request of its own: its block is neither taken nor worth taking. */
+  isSparse(extent: Extent, nowMs: number): boolean {
+    const block = this.#blockAt(extent.file.path, extent.position, nowMs)
+    if (block.takenMs <= nowMs || block.isDense) return false
+    return !block.isWorthReading(this.#limits.requestBytes) && !this.#isInRun(extent, nowMs)
   }
 
   /** Whether the block of an extent was taken so long ago that it may have left memory again. */

@@ -213,15 +213,20 @@ export class LoadPipeline {
   }
 
   #ask(fd: number, extent: Extent, nowMs: number): number {
+    if (this.#dense.isSparse(extent, nowMs)) return this.#askForExtent(fd, extent)
     this.#checkOldBlock(fd, extent, nowMs)
     if (this.#dense.covers(extent, nowMs)) return 0
-    const { mapped } = extent.file
-    const lengthBytes = extent.lengthBytes + extent.extraBytes
     const takenBytes = this.#askForBlocks(fd, extent, nowMs)
-    if (takenBytes === 0 || !this.#dense.covers(extent, nowMs)) {
-      this.#unannounced.push({ fd, mapped, position: extent.position, lengthBytes })
-    }
-    return takenBytes === 0 ? lengthBytes : takenBytes
+    if (takenBytes === 0) return this.#askForExtent(fd, extent)
+    if (!this.#dense.covers(extent, nowMs)) this.#askForExtent(fd, extent)
+    return takenBytes
+  }
+
+  #askForExtent(fd: number, extent: Extent): number {
+    const lengthBytes = extent.lengthBytes + extent.extraBytes
+    const { file, position } = extent
+    this.#unannounced.push({ fd, mapped: file.mapped, position, lengthBytes })
+    return lengthBytes
   }
 
   /** Without a request, the pages of an evicted block would be read one after the other. */
