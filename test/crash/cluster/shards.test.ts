@@ -54,5 +54,6 @@ test.each(seeds)(`shards break no rule, with AGENA_SEED=%i${note}`, options, asy
   const result = await runCluster(SHARDS, (...all) => scheduleOf(seed, ...all), undefined)
   console.log(result.summary)
   if (result.findings.length > 0) expect.fail(describeFindings(result))
-  if (IS_COVERING) expect(uncovered(result.operations, result.effective)).toEqual([])
+  expect(result.effective).not.toEqual([])
+  expect(IS_COVERING ? uncovered(result.operations, result.effective) : []).toEqual([])
 })
