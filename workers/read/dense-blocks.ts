@@ -13,7 +13,7 @@
 import { alignDown, KIB, MIB, PAGE_BYTES } from '../../engine/base/units.ts'
 import { DRIVEN_BYTES_MAX } from '../../engine/file/hints.ts'
 import { CACHED_MS } from '../../engine/read/resident-blocks.ts'
-import { type DiskLimits, REQUEST_BYTES_MIN, SWEEP_BYTES_MAX } from './disk-limits.ts'
+import { type DiskLimits, SWEEP_BYTES_MAX } from './disk-limits.ts'
 import type { Extent } from './load-plan.ts'
 
 export const BLOCK_BYTES = 512 * KIB
@@ -28,9 +28,6 @@ const HOLE_BYTES_MAX = 4 * BLOCK_BYTES
 export const REACH_BYTES = SWEEP_BYTES_MAX + DRIVEN_BYTES_MAX
 const EXPECTED_BYTES_MAX = 128 * MIB
 const RUNS_MAX = 16
-const WRONG_SHARE = 0.9
-/** A first sample of the bandwidth can be this many times too low. */
-const SAMPLE_ERROR = 2
 const PAGES_PER_WORD = 16
 const NO_PAGES = Array.from({ length: BLOCK_BYTES / PAGE_BYTES / PAGES_PER_WORD }, () => 0)
 
@@ -39,6 +36,8 @@ class Block {
   readonly pages = NO_PAGES.slice()
   requestCount = 0
   lengthBytes = 0
+  /** Requests that were made by themselves. */
+  holeCount = 0
   isDense = false
   /** Infinite until it is taken. */
   takenMs = Number.POSITIVE_INFINITY
@@ -56,6 +55,13 @@ class Block {
 
   isWorthReading(requestBytes: number): boolean {
     return Math.max(this.requestCount * requestBytes, this.lengthBytes) >= BLOCK_BYTES
+  }
+
+  /** Whether the pieces between its holes would take as many requests as they spare. */
+  isTooSplit(requestBytes: number): boolean {
+    const { holeCount, requestCount } = this
+    const isCostly = (holeCount + 1) * requestBytes > BLOCK_BYTES / 2
+    return isCostly && holeCount > 0 && 2 * holeCount >= requestCount
   }
 }
 
@@ -93,32 +99,37 @@ export class DenseBlocks {
     for (const extent of extents) {
       const block = this.#blockAt(extent.file.path, extent.position, nowMs)
       block.add(extent)
-      if (!block.isDense) this.#judge(block, extent, nowMs)
+      if (!block.isDense) this.#judge(block, extent.file.path, extent.position, nowMs)
     }
   }
 
-  /**
-   * Withdraws the verdicts if they rested on a wrong guess of the limits. Many requests are not
-   * known yet, so a few blocks that stay dense speak for the others. Call it after each sample.
-   */
-  review(): void {
+  /** Judges the dense blocks again if the limits were a wrong guess. Call it after each sample. */
+  review(nowMs: number): void {
     if (this.#correctionCount === this.#limits.correctionCount) return
     this.#correctionCount = this.#limits.correctionCount
-    const blocks = [...this.#byPath.values()].flatMap((byNumber) => [...byNumber.values()])
-    const dense = blocks.filter(({ isDense }) => isDense)
-    const { requestBytes } = this.#limits
-    const mostBytes = requestBytes > REQUEST_BYTES_MIN ? SAMPLE_ERROR * requestBytes : requestBytes
-    const wrong = dense.filter((block) => !block.isWorthReading(mostBytes))
-    if (wrong.length < WRONG_SHARE * dense.length) return
-    for (const block of wrong) block.isDense = false
     this.#runs = []
+    for (const [path, blocks] of this.#byPath) {
+      const dense = [...blocks].filter(([, { isDense }]) => isDense)
+      for (const [number, block] of dense.sort(([left], [right]) => left - right)) {
+        this.#judge(block, path, number * BLOCK_BYTES, nowMs)
+      }
+    }
   }
 
-  /** Whether an extent needs a request of its own: its block is neither taken nor worth taking. */
-  isSparse(extent: Extent, nowMs: number): boolean {
+  /** @returns whether an extent gets a request of its own, since its block is not worth taking */
+  takeAlone(extent: Extent, nowMs: number): boolean {
     const block = this.#blockAt(extent.file.path, extent.position, nowMs)
-    if (block.takenMs <= nowMs || block.isDense) return false
-    return !block.isWorthReading(this.#limits.requestBytes) && !this.#isInRun(extent, nowMs)
+    if (block.takenMs <= nowMs) return false
+    const { requestBytes } = this.#limits
+    const isWanted =
+      block.isDense || block.isWorthReading(requestBytes) || this.#isInRun(extent, nowMs)
+    if (isWanted && !block.isTooSplit(requestBytes)) return false
+    block.holeCount += 1
+    return true
+  }
+
+  holeCountAt({ file, position }: Extent, nowMs: number): number {
+    return this.#blockAt(file.path, position, nowMs).holeCount
   }
 
   /** Whether the block of an extent was taken so long ago that it may have left memory again. */
@@ -136,7 +147,7 @@ export class DenseBlocks {
     const block = this.#blockAt(extent.file.path, extent.position, nowMs)
     if (block.takenMs <= nowMs) return undefined
     // The limits may have changed since its last request.
-    if (!block.isDense) this.#judge(block, extent, nowMs)
+    if (!block.isDense) this.#judge(block, extent.file.path, extent.position, nowMs)
     if (!block.isDense && !this.#isInRun(extent, nowMs)) return undefined
     block.takenMs = nowMs
     return alignDown(extent.position, BLOCK_BYTES)
@@ -188,12 +199,12 @@ export class DenseBlocks {
     })
   }
 
-  #judge(block: Block, extent: Extent, nowMs: number): void {
+  #judge(block: Block, path: string, position: number, nowMs: number): void {
     block.isDense = block.isWorthReading(this.#limits.requestBytes)
-    if (block.isDense) this.#extendRun(extent, nowMs)
+    if (block.isDense) this.#extendRun(path, position, nowMs)
   }
 
-  #extendRun({ file: { path }, position }: Extent, nowMs: number): void {
+  #extendRun(path: string, position: number, nowMs: number): void {
     const start = alignDown(position, BLOCK_BYTES)
     const joined = { path, start, end: start + BLOCK_BYTES, denseBytes: BLOCK_BYTES, atMs: nowMs }
     const others = this.#runs.filter((run) => {

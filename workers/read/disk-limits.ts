@@ -17,8 +17,10 @@ const DEEP_MS = 8
 const DEEP_BYTES_MAX = 4 * MIB
 export const SWEEP_BYTES_MAX = DEEP_BYTES_MAX / 2
 /** The CPU time of a request is worth the first number, and volumes split larger ones. */
-export const REQUEST_BYTES_MIN = 32 * KIB
+const REQUEST_BYTES_MIN = 32 * KIB
 const REQUEST_BYTES_MAX = 256 * KIB
+/** On a slow disk, bytes count for more than CPU time. */
+const SLOW_REQUEST_BYTES_MIN = 16 * KIB
 /** The bandwidth of a usual volume, until a sample tells. */
 const USUAL_BYTES_PER_MS = 125_000
 /** Below this, a disk takes long to replace the page cache. */
@@ -27,12 +29,28 @@ const FAST_BYTES_PER_MS = 200_000
 const SAMPLE_MS = 100
 const SAMPLE_COUNT = 16
 const SAMPLE_BYTES = 4 * MIB
-/** A sample with a mean size between these tells neither limit. */
+/** Requests with a mean size between these tell neither limit. */
 const SMALL_BYTES = 48 * KIB
 const LARGE_BYTES = 224 * KIB
+/** Large requests that have taken less of a sample's time do not tell the bandwidth. */
+const LARGE_SHARE_MIN = 1 / 4
 export const SAMPLE_VALID_MS = 10_000
 /** A request rate is confirmed if the sample before it was at most so many times as high. */
 const CONFIRMING_RATIO = 2
+
+export interface EndedRequest {
+  /** 0 when another request has covered it. */
+  readonly askedBytes: number
+  /** Pieces of it that were read before. Each splits it, and so costs a further request. */
+  readonly holeCount: number
+}
+
+class Sum {
+  smallCount = 0
+  smallBytes = 0
+  largeBytes = 0
+  waitedMs = 0
+}
 
 /** The last sample, per millisecond. */
 class Rate {
@@ -70,7 +88,7 @@ export class DiskLimits {
   #endedCount = 0
   #hasFailed = false
   #isRateConfirmed = false
-  #sum = { count: 0, bytes: 0, largestBytes: 0, waitedMs: 0 }
+  #sum = new Sum()
 
   /** Whether so much in flight tells the disk's limits, and not only its latency. */
   isBusy(inFlightCount: number, inFlightBytes: number): boolean {
@@ -78,37 +96,43 @@ export class DiskLimits {
   }
 
   /** Notes requests that have ended while the disk was busy. */
-  note(count: number, bytes: number, waitedMs: number, nowMs: number, largestBytes = 0): void {
+  note(requests: readonly EndedRequest[], waitedMs: number, nowMs: number): void {
     const sum = this.#sum
-    sum.count += count
-    sum.bytes += bytes
-    sum.largestBytes = Math.max(sum.largestBytes, largestBytes)
+    for (const { askedBytes, holeCount } of requests) {
+      if (askedBytes === 0) continue
+      const isLarge = askedBytes >= LARGE_BYTES
+      sum.smallCount += isLarge ? holeCount : 1
+      if (isLarge) sum.largeBytes += askedBytes
+      else sum.smallBytes += askedBytes
+      this.#endedCount += 1
+    }
     sum.waitedMs += waitedMs
-    this.#endedCount += count
-    if (sum.waitedMs >= SAMPLE_MS && (sum.count >= SAMPLE_COUNT || sum.bytes >= SAMPLE_BYTES)) {
-      const meanBytes = sum.bytes / sum.count
-      const bytesPerMs = sum.bytes / sum.waitedMs
-      // With little bandwidth, one large request takes as long as many small ones.
-      const areSmall = meanBytes < SMALL_BYTES && sum.largestBytes < LARGE_BYTES
-      if (areSmall) this.#noteRequests(sum.count / sum.waitedMs, nowMs)
-      // A low sample would end the large requests that could correct it.
-      const isPeak = bytesPerMs >= (this.#bytes.at(nowMs) ?? 0)
-      if (meanBytes >= LARGE_BYTES && isPeak) this.#noteBandwidth(bytesPerMs, nowMs)
-      this.#sum = { count: 0, bytes: 0, largestBytes: 0, waitedMs: 0 }
+    const hasEnough = sum.smallCount >= SAMPLE_COUNT || sum.largeBytes >= SAMPLE_BYTES
+    if (sum.waitedMs >= SAMPLE_MS && hasEnough) {
+      if (sum.largeBytes > 0) this.#noteBandwidth(sum, nowMs)
+      else if (sum.smallBytes < sum.smallCount * SMALL_BYTES) this.#noteRequests(sum, nowMs)
+      this.#sum = new Sum()
     }
     this.update(nowMs)
   }
 
-  #noteRequests(countPerMs: number, nowMs: number): void {
+  #noteRequests({ smallCount, waitedMs }: Sum, nowMs: number): void {
+    const countPerMs = smallCount / waitedMs
     this.#isRateConfirmed = this.#requests.last <= CONFIRMING_RATIO * countPerMs
     this.#requests.note(countPerMs, nowMs)
   }
 
-  #noteBandwidth(bytesPerMs: number, nowMs: number): void {
+  /** The large requests have taken the time that the small ones do not explain. */
+  #noteBandwidth({ largeBytes, smallCount, waitedMs }: Sum, nowMs: number): void {
     const { requestBytes } = this
-    this.#bytes.note(bytesPerMs, nowMs)
     // A fast disk is seldom short of requests. It may only have paused.
-    if (bytesPerMs >= FAST_BYTES_PER_MS && !this.#isRateConfirmed) this.#requests.expire()
+    const isFast = largeBytes / waitedMs >= FAST_BYTES_PER_MS
+    if (isFast && !this.#isRateConfirmed) this.#requests.expire()
+    const largeMs = isFast ? waitedMs : waitedMs - smallCount / this.#requests.last
+    if (largeMs < LARGE_SHARE_MIN * waitedMs) return
+    // A low sample would end the large requests that could correct it.
+    const bytesPerMs = largeBytes / largeMs
+    if (bytesPerMs >= (this.#bytes.at(nowMs) ?? 0)) this.#bytes.note(bytesPerMs, nowMs)
     this.update(nowMs)
     if (this.requestBytes < requestBytes) this.correctionCount += 1
   }
@@ -124,15 +148,16 @@ export class DiskLimits {
     const requests = this.#requests.at(nowMs) ?? Number.POSITIVE_INFINITY
     const bytes = this.#bytes.at(nowMs)
     const worthBytes = (bytes ?? USUAL_BYTES_PER_MS) / requests
-    this.requestBytes = clamp(worthBytes, REQUEST_BYTES_MIN, REQUEST_BYTES_MAX)
+    const isSlow = bytes !== undefined && bytes < FAST_BYTES_PER_MS
+    const leastBytes = isSlow ? SLOW_REQUEST_BYTES_MIN : REQUEST_BYTES_MIN
+    this.requestBytes = clamp(worthBytes, leastBytes, REQUEST_BYTES_MAX)
     // An unknown disk begins with the requests of one sample.
     const count = Math.min(this.#requests.last * IN_FLIGHT_MS, SAMPLE_COUNT + this.#endedCount)
     this.inFlightCountMax = clamp(count, IN_FLIGHT_COUNT_MIN, IN_FLIGHT_COUNT_MAX)
     const inFlightBytes = this.#bytes.last * IN_FLIGHT_MS
     const bytesMax = clamp((bytes ?? 0) * DEEP_MS, IN_FLIGHT_BYTES_MAX, DEEP_BYTES_MAX)
     this.inFlightBytesMax = clamp(inFlightBytes, IN_FLIGHT_BYTES_MIN, bytesMax)
-    this.isFast =
-      bytes === undefined ? this.requestBytes === REQUEST_BYTES_MIN : bytes >= FAST_BYTES_PER_MS
+    this.isFast = bytes === undefined ? this.requestBytes === REQUEST_BYTES_MIN : !isSlow
     const maySweep = this.isFast && this.#bytes.last >= FAST_BYTES_PER_MS && !this.#hasFailed
     this.sweepBytes = maySweep ? this.inFlightBytesMax / 2 : 0
   }

@@ -10,7 +10,12 @@ import { performance } from '../../engine/base/real-timers.ts'
 import { KIB } from '../../engine/base/units.ts'
 import { flawOf, prefetchRecord } from '../../engine/read/record-check.ts'
 import { BLOCK_BYTES, DenseBlocks } from './dense-blocks.ts'
-import { DiskLimits, IN_FLIGHT_BYTES_MAX, IN_FLIGHT_COUNT_MAX } from './disk-limits.ts'
+import {
+  DiskLimits,
+  type EndedRequest,
+  IN_FLIGHT_BYTES_MAX,
+  IN_FLIGHT_COUNT_MAX,
+} from './disk-limits.ts'
 import { type Extent, extentsOf, type FileRanges } from './load-plan.ts'
 
 /** Includes the extents that wait for the request of another one. */
@@ -84,12 +89,10 @@ interface Job {
   endedCount: number
 }
 
-interface Request extends DiskRange {
+interface Request extends DiskRange, EndedRequest {
   readonly job: Job
   readonly index: number
   readonly open: { readonly fd: number; requestCount: number }
-  /** 0 when an earlier request covers the extent. */
-  readonly askedBytes: number
 }
 
 export class LoadPipeline {
@@ -131,17 +134,15 @@ export class LoadPipeline {
     this.#fill(startMs)
     const batch = this.#takeBatch()
     if (batch.length === 0) return false
-    const [count, bytes] = [this.#inFlightCount, this.#inFlightBytes]
+    const isBusy = this.#limits.isBusy(this.#inFlightCount, this.#inFlightBytes)
     const areMapped = this.#disk.map(batch)
     let endMs = performance.now()
     for (const request of batch) this.#complete(request, areMapped)
     // Otherwise each request has waited by itself.
     if (!areMapped) endMs = performance.now()
-    if (this.#limits.isBusy(count, bytes)) {
-      const [endedCount, endedBytes] = [count - this.#inFlightCount, bytes - this.#inFlightBytes]
-      const largestBytes = batch.reduce((most, one) => Math.max(most, one.askedBytes), 0)
-      this.#limits.note(endedCount, endedBytes, endMs - startMs, endMs, largestBytes)
-      this.#dense.review()
+    if (isBusy) {
+      this.#limits.note(batch, endMs - startMs, endMs)
+      this.#dense.review(endMs)
     }
     return true
   }
@@ -206,14 +207,25 @@ export class LoadPipeline {
     const { fd } = open
     const { position, lengthBytes } = extent
     const askedBytes = this.#ask(fd, extent, nowMs)
-    this.#inFlight.push({ fd, mapped, position, lengthBytes, job, index, open, askedBytes })
+    const holeCount = askedBytes >= BLOCK_BYTES ? this.#dense.holeCountAt(extent, nowMs) : 0
+    this.#inFlight.push({
+      fd,
+      mapped,
+      position,
+      lengthBytes,
+      job,
+      index,
+      open,
+      askedBytes,
+      holeCount,
+    })
     this.#inFlightCount += Math.sign(askedBytes)
     this.#inFlightBytes += askedBytes
     return askedBytes
   }
 
   #ask(fd: number, extent: Extent, nowMs: number): number {
-    if (this.#dense.isSparse(extent, nowMs)) return this.#askForExtent(fd, extent)
+    if (this.#dense.takeAlone(extent, nowMs)) return this.#askForExtent(fd, extent)
     this.#checkOldBlock(fd, extent, nowMs)
     if (this.#dense.covers(extent, nowMs)) return 0
     const takenBytes = this.#askForBlocks(fd, extent, nowMs)

@@ -9,11 +9,12 @@ import { performance } from '../../../engine/base/real-timers.ts'
 import { KIB, MIB, PAGE_BYTES } from '../../../engine/base/units.ts'
 import { DiskLimits, SAMPLE_VALID_MS } from '../../../workers/read/disk-limits.ts'
 import { type Disk, LoadPipeline } from '../../../workers/read/load-pipeline.ts'
+import { SeededRandom } from '../../helpers/seeded-random.ts'
 
 const QUEUE_COUNT = 4
 const LIST_COUNT = 32
 
-/** Serves its requests in order. Each 256 KiB count as one. */
+/** Serves its requests in order. Each 256 KiB count as one, and pages in memory split a range. */
 class Volume implements Disk {
   nowMs = 1
   readBytes = 0
@@ -45,7 +46,9 @@ class Volume implements Disk {
       if (pages.length === 0) continue
       const bytes = pages.length * PAGE_BYTES
       const { iops, bytesPerSecond } = this.#limits
-      const seconds = Math.max(Math.ceil(bytes / (256 * KIB)) / iops, bytes / bytesPerSecond)
+      const pieceCount = pages.filter((page, at) => pages[at - 1] !== page - 1).length
+      const count = Math.max(pieceCount, Math.ceil(bytes / (256 * KIB)))
+      const seconds = Math.max(count / iops, bytes / bytesPerSecond)
       this.#freeMs = Math.max(this.#freeMs, this.nowMs) + seconds * 1000
       for (const page of pages) this.#readyMs.set(page, this.#freeMs)
       this.readBytes += bytes
@@ -161,6 +164,35 @@ test.each([4e6, 6e6, 8e6, 10e6])(
   },
 )
 
+test.each([
+  [500, 6e6, 4 * KIB, 0.02],
+  [500, 6e6, 16 * KIB, 0.02],
+  [500, 20e6, 4 * KIB, 0.05],
+  [3000, 20e6, KIB, 0.02],
+  [3000, 20e6, 16 * KIB, 0.1],
+])(
+  'with %i IOPS and %i bytes per second, scattered messages of %i bytes take no longer than singly',
+  (iops, bytesPerSecond, size, share) => {
+    const [count, queueCount] = [8192, 16]
+    const random = new SeededRandom(1)
+    let end = 0
+    const gapBytesMax = 2 * (size / share - size)
+    const positions = Array.from({ length: count }, () => (end += size + random.below(gapBytesMax)))
+    const volume = new Volume(iops, bytesPerSecond)
+    const request = (id: number) => {
+      const first = (id - (id % queueCount)) * LIST_COUNT + (id % queueCount)
+      const list = Array.from({ length: LIST_COUNT }, (_, at) => first + at * queueCount)
+      const ranges = list.flatMap((number) => [positions[number]!, size])
+      if (first < count) pipeline.add({ id, files: [{ path: 'log', ranges }] })
+    }
+    const pipeline = new LoadPipeline(volume, ({ id }) => request(id + queueCount))
+    for (let id = 0; id < queueCount; id += 1) request(id)
+    while (pipeline.step());
+    const singlyMs = (1000 * count) / Math.min(iops, bytesPerSecond / (size + PAGE_BYTES))
+    expect(volume.nowMs / singlyMs).toBeLessThan(1.15)
+  },
+)
+
 test('a pause of a fast disk does not make it read the whole log for long', () => {
   const volume = new Volume(50_000, 500e6)
   const map = volume.map.bind(volume)
@@ -193,26 +225,29 @@ test('sweeps no more after a failed read', () => {
   expect(volume.sweptBytes).toBe(0)
 })
 
+const requests = (length: number, askedBytes: number) =>
+  Array.from({ length }, () => ({ askedBytes, holeCount: 0 }))
+
 test('a read that has hung misleads it only until the next sample', () => {
   const limits = new DiskLimits()
   const usualBytes = limits.requestBytes
-  limits.note(32, 32 * KIB, 8000, 0)
+  limits.note(requests(32, KIB), 8000, 0)
   expect(limits.requestBytes).toBeGreaterThan(usualBytes)
-  limits.note(2000, 2000 * KIB, 100, 100)
+  limits.note(requests(2000, KIB), 100, 100)
   expect(limits).toMatchObject({ requestBytes: usualBytes, inFlightCountMax: 64, isFast: true })
 })
 
 test('so do requests that have found their pages in memory', () => {
   const limits = new DiskLimits()
-  limits.note(1000, 1000 * KIB, 100, 0)
-  limits.note(16, 16 * KIB, 160, 160)
+  limits.note(requests(1000, KIB), 100, 0)
+  limits.note(requests(16, KIB), 160, 160)
   expect(limits.requestBytes).toBe(256 * KIB)
 })
 
 test('only a disk that has shown its speed gets more bytes in flight', () => {
   const limitAfter = (waitedMs: number, nowMs = 0) => {
     const limits = new DiskLimits()
-    limits.note(200, 100 * MIB, waitedMs, 0)
+    limits.note(requests(200, 512 * KIB), waitedMs, 0)
     limits.update(nowMs)
     return limits.inFlightBytesMax / MIB
   }
@@ -222,7 +257,7 @@ test('only a disk that has shown its speed gets more bytes in flight', () => {
 test('a sample expires, since large requests would never correct it', () => {
   const limits = new DiskLimits()
   const usualBytes = limits.requestBytes
-  limits.note(32, 32 * KIB, 8000, 0)
+  limits.note(requests(32, KIB), 8000, 0)
   limits.update(SAMPLE_VALID_MS)
   expect(limits.requestBytes).toBe(usualBytes)
 })
