@@ -35,8 +35,8 @@ const LARGE_BYTES = 224 * KIB
 /** Large requests that have taken less of a sample's time do not tell the bandwidth. */
 const LARGE_SHARE_MIN = 1 / 4
 export const SAMPLE_VALID_MS = 10_000
-/** A request rate is confirmed if the sample before it was at most so many times as high. */
-const CONFIRMING_RATIO = 2
+/** Results that differ by at most this factor confirm each other. */
+const SAMPLE_ERROR = 2
 
 export interface EndedRequest {
   /** 0 when another request has covered it. */
@@ -81,7 +81,7 @@ export class DiskLimits {
   isFast = true
   /** The size of a sweep, see `dense-blocks.ts`; 0 for none. */
   sweepBytes = 0
-  /** How often a sample of the bandwidth has lowered {@link requestBytes}. */
+  /** How often a sample of the bandwidth has shown that {@link requestBytes} was far too high. */
   correctionCount = 0
   readonly #requests = new Rate()
   readonly #bytes = new Rate()
@@ -118,7 +118,7 @@ export class DiskLimits {
 
   #noteRequests({ smallCount, waitedMs }: Sum, nowMs: number): void {
     const countPerMs = smallCount / waitedMs
-    this.#isRateConfirmed = this.#requests.last <= CONFIRMING_RATIO * countPerMs
+    this.#isRateConfirmed = this.#requests.last <= SAMPLE_ERROR * countPerMs
     this.#requests.note(countPerMs, nowMs)
   }
 
@@ -134,7 +134,7 @@ export class DiskLimits {
     const bytesPerMs = largeBytes / largeMs
     if (bytesPerMs >= (this.#bytes.at(nowMs) ?? 0)) this.#bytes.note(bytesPerMs, nowMs)
     this.update(nowMs)
-    if (this.requestBytes < requestBytes) this.correctionCount += 1
+    if (SAMPLE_ERROR * this.requestBytes < requestBytes) this.correctionCount += 1
   }
 
   /** A sweep reads bytes that nobody may want, in large units. So none follows a failure. */

@@ -145,6 +145,18 @@ it('requests nothing within a block that was just taken, and takes it again late
   }
 })
 
+it('keeps its verdicts when a volume is about as it was guessed', () => {
+  const limits = new DiskLimits()
+  const blocks = new DenseBlocks(limits)
+  const extents = extentsOf([spread(1000, 256 * KIB)])
+  // 100 requests per second, and then 20 MB. The records of other queues are not known yet.
+  limits.note(new Array(16).fill({ askedBytes: KIB, holeCount: 0 }), 160, 1)
+  blocks.add(extents, 1)
+  limits.note(new Array(8).fill({ askedBytes: BLOCK_BYTES, holeCount: 0 }), 210, 2)
+  blocks.review(2)
+  expect(blocks.takeAlone(extents[500]!, 2)).toBe(false)
+})
+
 it.each([
   { spacing: 160 * KIB, isTaken: false },
   { spacing: 20 * KIB, isTaken: true },
