@@ -30,7 +30,7 @@ export interface ThreadServer extends Closable {
 interface OpenServer {
   /** With the port that it got. */
   options: ThreadServerOptions
-  /** It has listened once, so a new thread opens it again. */
+  /** From its first listening until it is closed: a new thread opens it again. */
   isOpen: boolean
   readonly opened: Deferred<number>
   readonly closed: Deferred<void>
@@ -156,6 +156,7 @@ export class WebThread implements Closable {
     if (server === undefined) return
     if (this.#worker === undefined) this.#servers.delete(id)
     else {
+      server.isOpen = false
       this.#post({ kind: 'close', id })
       await server.closed.promise
     }

@@ -1,5 +1,5 @@
 /** Routes for the tests of the web thread. */
-import { threadId } from 'node:worker_threads'
+import { parentPort, threadId } from 'node:worker_threads'
 import { jsonAnswer, type OpenRoutes } from '../../../net/web/routes.ts'
 
 export const openRoutes: OpenRoutes<{ readonly word: string }> = ({ word }, { logger }) => {
@@ -7,5 +7,11 @@ export const openRoutes: OpenRoutes<{ readonly word: string }> = ({ word }, { lo
   return {
     '/word': { get: () => jsonAnswer({ word, isThread: threadId > 0 }) },
     '/die': { get: () => process.exit(3) },
+    '/die-next': {
+      get() {
+        parentPort!.on('message', () => process.exit(3))
+        return jsonAnswer({})
+      },
+    },
   }
 }

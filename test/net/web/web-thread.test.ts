@@ -61,6 +61,14 @@ test('a thread that dies starts again with its servers on their ports', async ()
   await expect.poll(() => wordAt(port)).toMatchObject({ word: 'again' })
 })
 
+test('a server closes although its thread dies meanwhile', async () => {
+  const server = await newThread().serve(placeOf('last'))
+  await fetch(`http://127.0.0.1:${server.port}/die-next`)
+  await server.close()
+  expect(await wordAt(server.port)).toBeUndefined()
+  expect(logged).toEqual(['loaded for last'])
+})
+
 test('a server that cannot start says why', async () => {
   const thread = newThread()
   await expect(thread.serve(placeOf('none', './no-routes.js'))).rejects.toMatchObject({
