@@ -19,7 +19,7 @@ import { ClientError } from '../message/client-error.ts'
 import type { ReceivedMessage, SendResult } from '../message/message.ts'
 import { retryTopicOf } from '../message/resource-name.ts'
 import { parseProducerOptions } from './producer-options.ts'
-import { groupOf, homeChoice } from './queue-choice.ts'
+import { resendChoice } from './queue-choice.ts'
 import { SendPipeline } from './send-pipeline.ts'
 
 /** The message that became a dead letter. */
@@ -70,8 +70,7 @@ export class DeadLetterSender implements AsyncDisposable {
     const topic = toOrigin ? originOf(message).originTopic : retryTopicOf(group)
     const again = outgoing(message, topic)
     if (toOrigin || !wasPoppedBy(message, group)) {
-      const home = toOrigin ? groupOf(message) : undefined
-      const choice = home === undefined ? undefined : homeChoice(home)
+      const choice = toOrigin ? resendChoice(message) : undefined
       return this.#pipeline.send(again, { timeoutMs: SEND_TIMEOUT_MS, choice })
     }
     // Its broker moves it to the POP retry topic. `%RETRY%group` need not exist for that.

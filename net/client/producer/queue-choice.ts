@@ -24,11 +24,13 @@ export interface QueuePicker {
   (queues: readonly MessageQueue[]): MessageQueue
   /** Whether it picks among the topic's homes, and not from its route. @default false */
   readonly isHome?: boolean
+  /** Whether it picks from the route after all, while that lacks the home. @default false */
+  readonly isMovable?: boolean
 }
 
-/** Commands give a stored message its message group with this key. */
-const MESSAGE_GROUP = Symbol('message group')
-type GroupedMessage = Message & { readonly [MESSAGE_GROUP]?: string | undefined }
+/** Commands give a stored message its {@link resendChoice} with this key. */
+const CHOICE = Symbol('choice')
+type ResentMessage = Message & { readonly [CHOICE]?: QueuePicker | undefined }
 
 /** The brokers of each list of queues. */
 const BROKERS = new WeakMap<readonly MessageQueue[], readonly WritableBroker[]>()
@@ -110,8 +112,7 @@ export function choiceOf(
 ): QueueChoice | undefined {
   const { liteTopic } = message
   if (queue === undefined && selector === undefined && shardingKey === undefined) {
-    const group = liteTopic ?? (message as GroupedMessage)[MESSAGE_GROUP]
-    return group === undefined ? undefined : homeChoice(group)
+    return liteTopic === undefined ? (message as ResentMessage)[CHOICE] : homeChoice(liteTopic)
   }
   if (liteTopic !== undefined) throw invalidChoice('a lite topic chooses its own queue')
   if ([queue, selector, shardingKey].filter((given) => given !== undefined).length > 1) {
@@ -128,18 +129,25 @@ export function choiceOf(
 }
 
 /** Chooses the home of a message group or lite topic. */
-export function homeChoice(group: string): QueuePicker {
+function homeChoice(group: string, isMovable = false): QueuePicker {
   const pick = (queues: readonly MessageQueue[]): MessageQueue => {
     const { broker, queueId } = homeOf(brokersOf(queues), javaHash(group))!
     return { topic: queues[0]!.topic, brokerName: broker.name, queueId }
   }
   pick.isHome = true
+  pick.isMovable = isMovable
   return pick
 }
 
-/** The lite topic or the message group of a stored message. */
-export function groupOf({ properties }: ReceivedMessage): string | undefined {
-  return properties.get(PropertyName.LITE_TOPIC) ?? properties.get(PropertyName.SHARDING_KEY)
+/**
+ * The home of a stored message's lite topic or message group. The message has left its group's order
+ * already, so an outage moves it. A lite topic would stay on two brokers, so it never moves.
+ */
+export function resendChoice({ properties }: ReceivedMessage): QueuePicker | undefined {
+  const liteTopic = properties.get(PropertyName.LITE_TOPIC)
+  if (liteTopic !== undefined) return homeChoice(liteTopic)
+  const group = properties.get(PropertyName.SHARDING_KEY)
+  return group === undefined ? undefined : homeChoice(group, true)
 }
 
 /** A stored message as one that goes to the same lite topic or message group again. */
@@ -154,7 +162,7 @@ export function withHome(message: ReceivedMessage): SendableMessage {
     tags,
     properties,
     liteTopic,
-    [MESSAGE_GROUP]: groupOf(message),
+    [CHOICE]: resendChoice(message),
   }
   return grouped
 }

@@ -35,7 +35,7 @@ import type { MessageQueue } from '../message/message-queue.ts'
 import { BodyCopies } from './body-copies.ts'
 import type { OutgoingMessage } from './outgoing-message.ts'
 import type { Outcome } from './producer-call.ts'
-import { isLost, RoundRobin } from './queue-choice.ts'
+import { isLost, type QueuePicker, RoundRobin } from './queue-choice.ts'
 import { Send, type SendOwner, type SendPlan } from './send.ts'
 import { SendAttempts, type SenderConfig } from './send-attempt.ts'
 import { TopicHomes } from './topic-homes.ts'
@@ -334,6 +334,12 @@ export class SendPipeline implements SendOwner {
     for (const send of later) waiting.add(send)
   }
 
+  #movedIfAbsent(home: MessageQueue, choice: QueuePicker): MessageQueue {
+    const routed = this.#instance.routes.knownWriteRoute(home.topic)?.writeQueues ?? []
+    const isAbsent = !routed.some(({ brokerName }) => brokerName === home.brokerName)
+    return isAbsent && routed.length > 0 ? choice(routed) : home
+  }
+
   #choose(send: Send, queues: readonly MessageQueue[], leftMs?: number): void {
     const { choice } = send.plan
     if (choice === undefined) return send.tryAny(queues, this.#roundRobinOf(queues), leftMs)
@@ -341,6 +347,7 @@ export class SendPipeline implements SendOwner {
     let queue: MessageQueue
     try {
       queue = choice(queues)
+      if (choice.isMovable === true) queue = this.#movedIfAbsent(queue, choice)
     } catch (error) {
       return send.reject(error as Error)
     }

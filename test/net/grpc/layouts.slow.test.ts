@@ -10,6 +10,7 @@ import { javaHash } from '../../../engine/format/java-hash.ts'
 import { TopicLayouts } from '../../../net/broker/grpc/topic-layouts.ts'
 import { Producer, silentLogger } from '../../../net/client/index.ts'
 import { DeadLetterSender } from '../../../net/client/producer/dead-letter.ts'
+import { withHome } from '../../../net/client/producer/queue-choice.ts'
 import { NameServer } from '../../../net/namesrv/index.ts'
 import { decodeBody } from '../../../net/protocol/json-shape.ts'
 import { jumpHash } from '../../../net/protocol/jump-hash.ts'
@@ -229,6 +230,24 @@ test.each([true, false])('our senders keep each lite topic at home, with gRPC %s
     (id) => 3 * GROUPS_OF_B.filter((one) => homeOf(one) === id).length,
   )
   await expect.poll(() => [0, 1, 2, 3].map(count)).toEqual(counts)
+})
+
+test('a resent message goes to the home of its group, or elsewhere while that is down', async () => {
+  using folder = temporaryFolder()
+  const { nameServer, start } = await prepare(folder.path)
+  await using _b = await start('b')
+  const options = { nameServers: [nameServer], logger: silentLogger }
+  await using producer = await Producer.start({ ...options, group: 'g', sendTimeoutMs: 30_000 })
+  await using sender = new DeadLetterSender(options)
+  for (const shardingKey of GROUPS) {
+    const { offsetMessageId } = await producer.send({ topic, body: 'body' }, { shardingKey })
+    const stored = (await producer.viewMessage(topic, offsetMessageId))!
+    const hash = javaHash(shardingKey)
+    const queueId = GROUPS_OF_B.includes(shardingKey) ? jumpHash(hash, 8) - 4 : jumpHash(hash, 4)
+    const queue = { topic, brokerName: 'b', queueId }
+    expect((await sender.send(stored, 'g', true)).queue).toEqual(queue)
+    expect((await producer.send(withHome(stored))).queue).toEqual(queue)
+  }
 })
 
 test('a store without layouts gets them at its start', async () => {
