@@ -33,8 +33,8 @@ const RENEWAL_CHECKS = 8
 const STUCK_MS = 1_000
 /** The part of a feed's limits that stuck queues keep when these are reached. */
 const STUCK_SHARE = 0.5
-/** Least pause of a failing queue that the consumer has no room for, in milliseconds. */
-const EVICTION_MS_MIN = 10_000
+/** The pause of a failing queue that the consumer has no room for doubles up to this many ms. */
+const EVICTION_MS_MAX = 10_000
 
 /**
  * The POP mode of a push consumer: pops from every broker of its topics, keeps the messages
@@ -215,9 +215,12 @@ export class PushPopping {
   }
 
   #evictIfPaused(batch: PoppedBatch): void {
-    if (batch.pauseMs === undefined) return
-    const change = { invisibleMs: Math.max(batch.pauseMs, EVICTION_MS_MIN) }
-    for (const { receipt } of this.#forget(batch)) {
+    const { pauseMs } = batch
+    if (pauseMs === undefined) return
+    const evicted = this.#forget(batch)
+    const doubledMs = pauseMs * 2 ** (evicted[0]?.pulled.message.reconsumeTimes ?? 0)
+    const change = { invisibleMs: Math.max(pauseMs, Math.min(doubledMs, EVICTION_MS_MAX)) }
+    for (const { receipt } of evicted) {
       void this.#track(batch.feed.source.settle('release', receipt.change(change)))
     }
   }
