@@ -151,7 +151,7 @@ async function startConsumer(
 
 /** Offsets in the parent's queues would hold the log, and no lite consumer would move them. */
 async function checkNotBound({ namesrv, topic }: ConsumeArguments, group: string): Promise<void> {
-  await using admin = new AdminClient(clusterOptions(namesrv))
+  const admin = new AdminClient(clusterOptions(namesrv))
   const isBound = async () => {
     const { brokerDatas } = await admin.topics.route(topic)
     const masters = brokerDatas.flatMap(({ brokerAddrs, brokerName }) => {
@@ -162,7 +162,10 @@ async function checkNotBound({ namesrv, topic }: ConsumeArguments, group: string
     return config?.attributes?.get(LITE_PARENT_ATTRIBUTE) === topic
   }
   // The consumer waits for a missing server or topic, or reports it.
-  if (!(await isBound().catch(() => false))) return
+  const isRejected = await isBound().catch(() => false)
+  // The close waits for a broker that hangs.
+  void admin.close()
+  if (!isRejected) return
   const advice = `name them with --lite-topic, or omit -g to read all of ${topic}`
   throw new ClientError('CLIENT_OPTION_INVALID', `group ${group} consumes lite topics: ${advice}`)
 }
