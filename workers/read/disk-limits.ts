@@ -34,6 +34,8 @@ const SMALL_BYTES = 48 * KIB
 const LARGE_BYTES = 224 * KIB
 /** Large requests that have taken less of a sample's time do not tell the bandwidth. */
 const LARGE_SHARE_MIN = 1 / 4
+/** With less than this they give only an estimate, since a volume may serve both kinds at once. */
+const MEASURED_SHARE_MIN = 0.9
 export const SAMPLE_VALID_MS = 10_000
 /** Results that differ by at most this factor confirm each other. */
 const SAMPLE_ERROR = 2
@@ -88,6 +90,7 @@ export class DiskLimits {
   #endedCount = 0
   #hasFailed = false
   #isRateConfirmed = false
+  #isBandwidthEstimated = false
   #sum = new Sum()
 
   /** Whether so much in flight tells the disk's limits, and not only its latency. */
@@ -130,9 +133,13 @@ export class DiskLimits {
     if (isFast && !this.#isRateConfirmed) this.#requests.expire()
     const largeMs = isFast ? waitedMs : waitedMs - smallCount / this.#requests.last
     if (largeMs < LARGE_SHARE_MIN * waitedMs) return
-    // A low sample would end the large requests that could correct it.
     const bytesPerMs = largeBytes / largeMs
-    if (bytesPerMs >= (this.#bytes.at(nowMs) ?? 0)) this.#bytes.note(bytesPerMs, nowMs)
+    const isMeasured = largeMs >= MEASURED_SHARE_MIN * waitedMs
+    // A low sample would end the large requests that could correct it.
+    if (bytesPerMs >= (this.#bytes.at(nowMs) ?? 0) || (isMeasured && this.#isBandwidthEstimated)) {
+      this.#bytes.note(bytesPerMs, nowMs)
+      this.#isBandwidthEstimated = !isMeasured
+    }
     this.update(nowMs)
     if (SAMPLE_ERROR * this.requestBytes < requestBytes) this.correctionCount += 1
   }

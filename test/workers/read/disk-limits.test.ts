@@ -244,6 +244,17 @@ test('so do requests that have found their pages in memory', () => {
   expect(limits.requestBytes).toBe(256 * KIB)
 })
 
+test('a volume that serves small and large requests at once misleads it only briefly', () => {
+  const limits = new DiskLimits()
+  // 1,000 IOPS and 30 MB/s.
+  const megabytes = requests(6, 500_000)
+  limits.note(requests(100, 4 * KIB), 100, 100)
+  limits.note([...requests(70, 4 * KIB), ...megabytes], 100, 200)
+  expect(limits.requestBytes).toBe(100_000)
+  limits.note([...megabytes, ...megabytes], 200, 400)
+  expect([limits.requestBytes, limits.correctionCount]).toEqual([30_000, 1])
+})
+
 test('only a disk that has shown its speed gets more bytes in flight', () => {
   const limitAfter = (waitedMs: number, nowMs = 0) => {
     const limits = new DiskLimits()
