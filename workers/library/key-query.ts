@@ -65,8 +65,7 @@ export async function queryByKey(store: ThreadedStore, query: KeyQuery): Promise
       if (record === undefined) continue
       readRecord(record, 0, record.length, view, { checkCrc: false })
       const message = withKeys(messageOf(record, view))
-      if (matches(message, query))
-        found.push(Object.defineProperty(message, 'toJSON', { value: toJson }))
+      if (matches(message, query)) found.push(message)
     }
     if (physicalOffsets.length < count) break
   }
@@ -78,9 +77,4 @@ function matches(message: KeyedMessage, { topic, key, fromMs, toMs }: KeyQuery):
   if (message.topic !== topic || storeTimestampMs < fromMs || storeTimestampMs > toMs) return false
   const isUniqueKey = properties.get(PropertyName.UNIQ_CLIENT_MESSAGE_ID_KEYIDX) === key
   return isUniqueKey || message.keys.includes(key)
-}
-
-/** JSON has no form for a `Map`. */
-function toJson(this: KeyedMessage): object {
-  return { ...this, properties: Object.fromEntries(this.properties) }
 }

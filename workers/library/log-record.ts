@@ -17,7 +17,10 @@ import {
 } from '../../engine/format/stored-message.ts'
 import { streamOfRecord } from '../../engine/stream/stream-names.ts'
 
-/** A message that `query` returns, as a plain object. */
+/**
+ * A message that `query` returns. Its `keys` and `tags` are getters of its properties, so a spread or
+ * `structuredClone` has them only there.
+ */
 export interface KeyedMessage extends StoredMessage {
   /** Empty without keys. */
   readonly keys: readonly string[]
@@ -44,8 +47,20 @@ const STRUCTURE = { checkCrc: false }
 const NAME_END = String.fromCharCode(NAME_VALUE_SEPARATOR)
 const VALUE_END = String.fromCharCode(PROPERTY_SEPARATOR)
 const scratch = createRecordView()
-/** The tag that {@link withKeys} has given a message, by its keys. */
-const derivedTags = new WeakMap<readonly string[], string | undefined>()
+const KEYED: PropertyDescriptorMap = {
+  keys: derivedField('keys', keysIn),
+  tags: derivedField('tags', (properties) => properties.get(PropertyName.TAGS)),
+  toJSON: {
+    value(this: KeyedMessage) {
+      return jsonOf(this)
+    },
+  },
+  [inspect.custom]: {
+    value(this: KeyedMessage) {
+      return shownFieldsOf(this)
+    },
+  },
+}
 const BufferView: new (memory: ArrayBufferLike, at: number, lengthBytes: number) => Buffer =
   Reflect.get(Buffer, Symbol.species)
 let latest: { bytes: Buffer; memory: ArrayBufferLike; at: number } | undefined
@@ -168,11 +183,11 @@ export class LazyRecord implements LogRecord {
   }
 
   toJSON(): object {
-    return { ...withKeys(this.toMessage()), properties: Object.fromEntries(this.properties) }
+    return jsonOf(withKeys(this.toMessage()))
   }
 
   [inspect.custom](): object {
-    return withKeys(this.toMessage())
+    return shownFieldsOf(withKeys(this.toMessage()))
   }
 
   #readProperties(): Map<string, string> {
@@ -235,8 +250,7 @@ export function withOwnBodies(page: LogRecord[]): LogRecord[] {
 /** Adds the getters' values to a `{ ...record }`, unless it replaces them. */
 export function withRecordFields<Fields>(given: Fields): Fields {
   const record = (given as Partial<LazyRecord> | undefined)?.[ORIGIN]
-  if (record === undefined) return withoutDerivedFields(given)
-  if (record === given) return given
+  if (record === undefined || record === given) return given
   const { body, flag, keys, tags, stream } = record
   // Otherwise the copy could not remove its keys or its tag.
   const properties = new Map(record.properties)
@@ -245,20 +259,34 @@ export function withRecordFields<Fields>(given: Fields): Fields {
   return { body, flag, keys, tags, stream, properties, ...given }
 }
 
-/** Adds the fields for keys and tag to a message. */
+/** Adds keys and tag as getters. In a copy that is appended, they would override its properties. */
 export function withKeys(message: StoredMessage): KeyedMessage {
-  const { properties } = message
-  const tags = properties.get(PropertyName.TAGS)
-  const keys = keysIn(properties)
-  derivedTags.set(keys, tags)
-  return Object.assign(message, { keys, tags })
+  return Object.defineProperties(message, KEYED) as KeyedMessage
 }
 
-/** In a copy of a query's result, unchanged keys and tags must not override edited properties. */
-function withoutDerivedFields<Fields>(given: Fields): Fields {
-  const { keys, physicalOffset, tags } = (given ?? {}) as Partial<KeyedMessage>
-  if (physicalOffset === undefined || keys === undefined || !derivedTags.has(keys)) return given
-  return { ...given, keys: undefined, tags: tags === derivedTags.get(keys) ? undefined : tags }
+/** A program may assign the field, or other properties, before it appends the message again. */
+function derivedField(
+  name: string,
+  derive: (properties: ReadonlyMap<string, string>) => unknown,
+): PropertyDescriptor {
+  return {
+    configurable: true,
+    get(this: StoredMessage) {
+      return this.properties instanceof Map ? derive(this.properties) : undefined
+    },
+    set(value: unknown) {
+      Object.defineProperty(this, name, { value, enumerable: true, writable: true })
+    },
+  }
+}
+
+function shownFieldsOf(message: KeyedMessage): KeyedMessage {
+  return { ...message, keys: message.keys, tags: message.tags }
+}
+
+/** JSON has no form for a `Map`. */
+function jsonOf(message: KeyedMessage): object {
+  return { ...shownFieldsOf(message), properties: Object.fromEntries(message.properties) }
 }
 
 function keysIn(properties: ReadonlyMap<string, string>): string[] {

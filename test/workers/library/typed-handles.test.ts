@@ -99,6 +99,32 @@ test('one key may be a text, and the results of a query have their keys and tag'
   await expect(store.append({ topic: 'T', body: '', keys: 'a b' })).rejects.toThrow('has a space')
 })
 
+test("a query's result is appended again as it was edited", async () => {
+  using folder = temporaryFolder('typed')
+  await using store = await openStore(folder.path, OPTIONS)
+  await store.append({ topic: 'T', body: '1', keys: 'k', tags: 'paid' })
+  const result = async () => (await store.query('T', 'k'))[0]!
+  const edited = await result()
+  ;(edited.properties as Map<string, string>).delete('TAGS')
+  const messages = [
+    [await result(), { KEYS: 'k', TAGS: 'paid' }],
+    [edited, { KEYS: 'k' }],
+    [{ ...(await result()), properties: { n: '1' } }, { n: '1' }],
+    [
+      { ...(await result()), tags: 'paid', properties: { n: '1' } },
+      { n: '1', TAGS: 'paid' },
+    ],
+    [{ ...structuredClone(await result()), properties: { TAGS: 'b' } }, { TAGS: 'b' }],
+    [Object.assign(await result(), { properties: { n: '1' } }), { n: '1' }],
+    [Object.assign(await result(), { tags: 'b' }), { KEYS: 'k', TAGS: 'b' }],
+  ] as const
+  for (const [message] of messages) await store.append(Object.assign(message, { topic: 'U' }))
+  const stored = await store.read('U', 0, 0)
+  expect(stored.messages.map(({ properties }) => Object.fromEntries(properties))).toEqual(
+    messages.map(([, properties]) => properties),
+  )
+})
+
 test("warns once of each of the client's fields, and appends the message", async () => {
   using folder = temporaryFolder('typed')
   await using store = await openStore(folder.path, OPTIONS)
