@@ -105,7 +105,7 @@ test("a query's result is appended again as it was edited", async () => {
   await store.append({ topic: 'T', body: '1', keys: 'k', tags: 'paid' })
   const result = async () => (await store.query('T', 'k'))[0]!
   const edited = await result()
-  ;(edited.properties as Map<string, string>).delete('TAGS')
+  edited.properties.delete('TAGS')
   const messages = [
     [await result(), { KEYS: 'k', TAGS: 'paid' }],
     [edited, { KEYS: 'k' }],
