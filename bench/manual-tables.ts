@@ -17,6 +17,7 @@ import {
   backlogBlocks,
   manualBlocks,
   networkBlocks,
+  releaseBlocks,
   withBlocks,
 } from './versus/report/manual-blocks.ts'
 import { readResults } from './versus/report/results-file.ts'
@@ -35,6 +36,7 @@ const blocks = {
   ...manualBlocks(runOf('versus'), backlogs),
   ...networkBlocks(runOf('network')),
   ...backlogBlocks(backlogs),
+  ...releaseBlocks(runOf('backlog-releases')),
   library: libraryTable(savedAt(LIBRARY_RESULTS), ['Agena', 'lmdb', 'better-sqlite3']),
   tier: tierSummary(savedAt(TIER_RESULTS)),
   reference: referenceTable(savedAt(REFERENCE_RESULTS)),

@@ -223,6 +223,26 @@ export function backlogBlocks(results: Results): Blocks {
   }
 }
 
+/** The backlogs that are also compared with earlier releases, in a run of their own. */
+export function releaseBlocks(results: Results): Blocks {
+  const figures = new Figures(results)
+  const contenders = results.outcomes.flatMap((outcome) => outcome.contenders)
+  const names = [...new Set(contenders.map(({ name }) => name))]
+  const tableOf = (start: string, title: string, ...metrics: MetricName[]): string => {
+    const rows = backlogRows.filter(({ id }) => id.startsWith(start))
+    const labels = Object.fromEntries(
+      rows.map((row) => [row.id, row.title.replace(/^backlog, /, '')]),
+    )
+    return sideBySide(figures, title, labels, names, metrics)
+  }
+  const tables = [
+    tableOf('backlog-capped', 'throughput', 'ratePerSecond'),
+    tableOf('backlog-memory', 'CPU per message', 'cpuUs'),
+    originLine({ date: results.date, host: results.machine }),
+  ]
+  return { 'backlogs of releases': tables.join('\n\n') }
+}
+
 /**
  * Replaces the text between `<!-- generated: NAME -->` and `<!-- end -->` in a page.
  * @throws {Error} for a name without a block
