@@ -18,8 +18,8 @@ import {
 import { streamOfRecord } from '../../engine/stream/stream-names.ts'
 
 /**
- * A message that `query` returns. Its `keys` and `tags` are getters of its properties, so a spread or
- * `structuredClone` has them only there.
+ * A message that `query` returns. Its `keys` and `tags` are getters of its properties, so a spread
+ * or `structuredClone` has them only there.
  */
 export interface KeyedMessage extends StoredMessage {
   /** Empty without keys. */

@@ -140,8 +140,8 @@ function homeChoice(group: string, isMovable = false): QueuePicker {
 }
 
 /**
- * The home of a stored message's lite topic or message group. The message has left its group's order
- * already, so an outage moves it. A lite topic would stay on two brokers, so it never moves.
+ * The home of a stored message's lite topic or message group. The message has left its group's
+ * order already, so an outage moves it. A lite topic would stay on two brokers, so it never moves.
  */
 export function resendChoice({ properties }: ReceivedMessage): QueuePicker | undefined {
   const liteTopic = properties.get(PropertyName.LITE_TOPIC)

@@ -232,7 +232,7 @@ test.each([true, false])('our senders keep each lite topic at home, with gRPC %s
   await expect.poll(() => [0, 1, 2, 3].map(count)).toEqual(counts)
 })
 
-test('a resent message goes to the home of its group, or elsewhere while that is down', async () => {
+test("a resent message goes to its group's home, or elsewhere while that is down", async () => {
   using folder = temporaryFolder()
   const { nameServer, start } = await prepare(folder.path)
   await using _b = await start('b')
