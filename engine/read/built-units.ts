@@ -15,9 +15,9 @@ import type { ConsumeQueue } from '../queue/consume-queue.ts'
 const PAGE_UNITS = Math.floor(PAGE_BYTES / CONSUME_QUEUE_UNIT_BYTES)
 /**
  * Maximum number of queues in the cache, and of pages per queue, for readers at different
- * positions.
+ * positions. Only backlogs are cached, usually with one page each.
  */
-const CACHED_QUEUES_MAX = 256
+const CACHED_QUEUES_MAX = 2048
 const CACHED_PAGES_MAX = 4
 
 /** Consecutive units of one queue. */
@@ -37,7 +37,7 @@ export class BuiltUnits {
   readonly #countMax: number
   readonly #reputOffset: () => number
   readonly #unit = createConsumeQueueUnit()
-  /** For reads that are longer than a cached page. */
+  /** For reads that are longer than a cached page, or reach the end of their queue. */
   readonly #longPage: UnitPage
   /** In both the map and the lists, the oldest entry comes first. */
   readonly #pages = new Map<ConsumeQueue, UnitPage[]>()
@@ -59,7 +59,8 @@ export class BuiltUnits {
    */
   read(queue: ConsumeQueue, queueOffset: number, count: number): number {
     const wanted = Math.min(count, this.#countMax)
-    const pages = wanted > PAGE_UNITS ? undefined : this.#pagesOf(queue)
+    const isBehind = queueOffset + wanted <= (queue.builtCount() ?? 0)
+    const pages = isBehind && wanted <= PAGE_UNITS ? this.#pagesOf(queue) : undefined
     if (pages === undefined) {
       this.#page = this.#longPage
       return this.#load(queue, queueOffset, wanted, wanted)

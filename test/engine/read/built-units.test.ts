@@ -111,3 +111,14 @@ it('keeps units of many queues', () => {
     expect(read(0, 32, queue)).toEqual(numbers(0, Math.min(count, 32)))
   }
 })
+
+it('keeps the pages of a thousand backlogs, while more queues are read at their ends', () => {
+  const { read } = open(1000)
+  const backlogs = numbers(0, 1000).map(() => new FilledQueue(1000))
+  const live = numbers(0, 3000).map(() => new FilledQueue(1))
+  for (const queueOffset of [0, 32, 64, 96]) {
+    for (const queue of backlogs) read(queueOffset, 32, queue)
+    for (const queue of live) read(0, 32, queue)
+  }
+  expect(new Set(backlogs.map(({ readCount }) => readCount))).toEqual(new Set([2]))
+})
