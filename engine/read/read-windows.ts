@@ -33,7 +33,7 @@ const QUEUE_WINDOWS_MAX = 64
 /** A window closes when it was not used for this long. */
 export const WINDOW_IDLE_MS = 2_000
 /** New pages are the last that the kernel evicts, so they are trusted for longer than others. */
-const RESIDENT_MS = 4 * CACHED_MS
+export const RESIDENT_MS = 4 * CACHED_MS
 
 /** Records of one queue, in ascending order. */
 export class RecordList {

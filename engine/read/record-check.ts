@@ -4,7 +4,7 @@
  */
 import { cachedViewOf } from '../base/data-view.ts'
 import { equalBytes } from '../base/equal-bytes.ts'
-import { HIGH_WORD, I8_BYTES, I16_BYTES, I32_BYTES, I64_BYTES } from '../base/units.ts'
+import { HIGH_WORD, I8_BYTES, I16_BYTES, I32_BYTES, I64_BYTES, KIB } from '../base/units.ts'
 import { readInt32, readInt64 } from '../format/big-endian.ts'
 import {
   createRecordView,
@@ -39,6 +39,8 @@ const view = createRecordView()
 const CACHE_LINE_BYTES = 64
 /** Without a use of their bytes, the compiler would drop the reads. */
 const prefetched = new Uint8Array(1)
+/** See {@link isRegionIntact}. */
+export const MARGIN_BYTES = 128 * KIB
 
 type RecordBytes = Pick<LogSpan, 'start' | 'lengthBytes'> & { memory: { readonly bytes: Buffer } }
 
@@ -57,6 +59,25 @@ export function flawOf({ memory, start, lengthBytes }: RecordBytes): string | un
   if (isUsualAndIntact(memory.bytes, start, start + lengthBytes)) return undefined
   const verdict = readRecord(memory.bytes, start, start + lengthBytes, view, ALL)
   return verdict === RecordVerdict.WHOLE ? undefined : verdict
+}
+
+/**
+ * Whether an unbroken run of intact records covers a range of the log, except for a margin at each
+ * end. The range may begin and end within a record. False also where a longer record crosses a
+ * margin, so that proves no corruption.
+ */
+export function isRegionIntact({ memory, start, lengthBytes }: RecordBytes): boolean {
+  const log = cachedViewOf(memory.bytes)
+  const end = start + lengthBytes
+  if (lengthBytes <= 2 * MARGIN_BYTES) return false
+  let at = start + MARGIN_BYTES
+  for (; log.getInt32(at + MAGIC_AT) !== RECORD_MAGIC_V1; at -= 1) if (at === start) return false
+  while (at < end - MARGIN_BYTES) {
+    const recordEnd = at + log.getInt32(at + RECORD_SIZE_AT)
+    if (recordEnd > end || !isUsualAndIntact(memory.bytes, at, recordEnd)) return false
+    at = recordEnd
+  }
+  return true
 }
 
 /** Reads only the lengths and the checksum. `readRecord` judges all that this declines. */

@@ -33,6 +33,7 @@ import { RecentUnits } from './recent-units.ts'
 import { flawOf, isRecordOf, prefetchRecord } from './record-check.ts'
 import { fitsLog, RecordsAhead } from './records-ahead.ts'
 import type { ResidentLog } from './resident-log.ts'
+import type { SharedWindow } from './shared-window.ts'
 
 /** Units that a filtered read checks, unless it asks for more (`maxFilterMessageSize`). */
 const SCANNED_UNITS_MAX = 16_000 / CONSUME_QUEUE_UNIT_BYTES
@@ -108,6 +109,7 @@ export class ResidentReader {
   readonly #batches: BatchUnits
   readonly #listed = new ListedUnits()
   readonly #windows: ReadWindows | undefined
+  readonly #shared: SharedWindow | undefined
   readonly #ahead: RecordsAhead
   readonly #unit = createConsumeQueueUnit()
   /** Taken once for all records of the current read. */
@@ -134,9 +136,10 @@ export class ResidentReader {
   #messageCount = 1
 
   /** @param windows load the records of the local segments. @default the caller does */
-  constructor(parts: ResidentReaderParts, windows?: ReadWindows) {
+  constructor(parts: ResidentReaderParts, windows?: ReadWindows, shared?: SharedWindow) {
     const { log, source, reputOffset, delayLevels, limits } = parts
     this.#windows = windows
+    this.#shared = shared
     this.#ahead = new RecordsAhead(log, source, reputOffset)
     this.#source = source
     this.#limits = limits
@@ -329,9 +332,16 @@ export class ResidentReader {
   #readAhead(load: Load, queue: ReadableQueue, { queueOffset, filter }: GetRequest): void {
     // A read with records of its own to load replaces the window.
     if (this.#wanted !== undefined) return
-    this.#windows?.advance(load, queueOffset, (fromOffset, bytesMax) =>
-      this.#ahead.list(queue, { fromOffset, bytesMax, filter, unitsOffset: this.unitsOffset }),
-    )
+    this.#windows?.advance(load, queueOffset, (fromOffset, bytesMax) => {
+      const { physicalEnd } = (load.window.loads.at(-1) ?? load).list
+      if (this.#shared?.covers(physicalEnd, this.#nowMs) === true) return undefined
+      return this.#ahead.list(queue, {
+        fromOffset,
+        bytesMax,
+        filter,
+        unitsOffset: this.unitsOffset,
+      })
+    })
   }
 
   /**
@@ -459,12 +469,14 @@ export class ResidentReader {
   #find(physicalOffset: number, lengthBytes: number, load: Load | undefined): LogSpan | undefined {
     const source = this.#source
     const isFresh = load !== undefined && this.#nowMs < load.residentUntilMs
-    let span = isFresh ? source.findLoaded?.(physicalOffset, lengthBytes) : undefined
+    const listEnd = isFresh && load.list.isUnfiltered ? load.list.physicalEnd : 0
+    const regionsEnd = this.#shared?.verifiedEnd(physicalOffset, this.#nowMs) ?? 0
+    const isLoaded = isFresh || physicalOffset + lengthBytes <= regionsEnd
+    let span = isLoaded ? source.findLoaded?.(physicalOffset, lengthBytes) : undefined
     this.#isVerified = span !== undefined
     if (span !== undefined) {
-      const { isUnfiltered, physicalEnd } = load!.list
       const memoryEnd = physicalOffset - span.start + span.memory.bytes.length
-      this.#reachOffset = isUnfiltered ? Math.min(physicalEnd, memoryEnd) : 0
+      this.#reachOffset = Math.min(Math.max(listEnd, regionsEnd), memoryEnd)
     } else if (load?.pending === undefined) {
       span = source.find(physicalOffset, lengthBytes, this.#nowMs)
       this.#reachOffset = (span && source.reachOf?.(span, this.#nowMs)) ?? 0

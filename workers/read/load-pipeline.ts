@@ -8,7 +8,7 @@
 import { describeError, systemErrorCode } from '../../engine/base/errors.ts'
 import { performance } from '../../engine/base/real-timers.ts'
 import { KIB } from '../../engine/base/units.ts'
-import { flawOf, prefetchRecord } from '../../engine/read/record-check.ts'
+import { flawOf, isRegionIntact, prefetchRecord } from '../../engine/read/record-check.ts'
 import { BLOCK_BYTES, DenseBlocks } from './dense-blocks.ts'
 import {
   DiskLimits,
@@ -46,7 +46,7 @@ export interface LoadFailure {
 
 export interface LoadReport {
   readonly id: number
-  /** Whether all ranges are records that are mapped and intact. */
+  /** Whether all ranges are mapped, and have passed their checks. */
   isVerified: boolean
   /** Whether a file ends before one of its ranges does. */
   isShort?: boolean
@@ -118,7 +118,7 @@ export class LoadPipeline {
 
   add({ id, files }: LoadRequest): void {
     const extents = extentsOf(files)
-    const isVerified = files.every((file) => file.areRecords === true && file.mapped !== undefined)
+    const isVerified = files.every((file) => file.checks !== undefined && file.mapped !== undefined)
     const job = { extents, report: { id, isVerified }, announcedCount: 0, endedCount: 0 }
     const nowMs = performance.now()
     this.#limits.update(nowMs)
@@ -296,7 +296,7 @@ function fail({ report }: Job, { file: { path }, position }: Extent, error: unkn
   report.failure ??= { path, position, code: systemErrorCode(error), message: describeError(error) }
 }
 
-/** Verifies the records that end in an extent. */
+/** Verifies the ranges that end in an extent. */
 function areIntact({ file, rangesEnd }: Extent, before: Extent | undefined): boolean {
   const { ranges } = file
   const memory = { bytes: file.mapped! }
@@ -305,8 +305,9 @@ function areIntact({ file, rangesEnd }: Extent, before: Extent | undefined): boo
     prefetchRecord(memory.bytes, ranges[index]!, ranges[index + 1]!)
   }
   for (let index = first; index < rangesEnd; index += 2) {
-    const record = { memory, start: ranges[index]!, lengthBytes: ranges[index + 1]! }
-    if (flawOf(record) !== undefined) return false
+    const range = { memory, start: ranges[index]!, lengthBytes: ranges[index + 1]! }
+    const isIntact = file.checks === 'regions' ? isRegionIntact(range) : flawOf(range) === undefined
+    if (!isIntact) return false
   }
   return true
 }

@@ -12,6 +12,9 @@ export const EXTENT_BYTES_MAX = 256 * KIB
 /** A look-up reads at least this much, because its next step often needs what follows. */
 const LOOK_UP_BYTES = 32 * KIB
 
+/** Whether each range is verified as one record of the log, or with `isRegionIntact`. */
+export type Checks = 'records' | 'regions'
+
 /** The ranges of a load that are in one file. */
 export interface FileRanges {
   readonly path: string
@@ -19,8 +22,8 @@ export interface FileRanges {
   readonly ranges: number[]
   /** A mapping of the whole file in shared memory, which the caller retains. */
   readonly mapped?: Buffer | undefined
-  /** Whether each range is one record of the log. */
-  readonly areRecords?: boolean
+  /** @default nothing is verified */
+  readonly checks?: Checks | undefined
 }
 
 /** One request to the disk. */
@@ -63,7 +66,7 @@ export function extentsOf(files: readonly FileRanges[]): Extent[] {
     }
   }
   const only = extents.length === 1 ? extents[0] : undefined
-  if (only !== undefined && only.file.areRecords !== true) {
+  if (only !== undefined && only.file.checks === undefined) {
     only.extraBytes = Math.max(0, LOOK_UP_BYTES - only.lengthBytes)
   }
   return extents

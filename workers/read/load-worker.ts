@@ -87,9 +87,9 @@ function add(request: LoadRequest): void {
 
 /** A buffer arrives as a plain array of bytes. */
 function withBuffer(file: FileRanges): FileRanges {
-  const { path, ranges, mapped: view, areRecords = false } = file
+  const { path, ranges, mapped: view, checks } = file
   const mapped = view && Buffer.from(view.buffer, view.byteOffset, view.length)
-  return { path, ranges, mapped, areRecords }
+  return { path, ranges, mapped, checks }
 }
 
 function work(request: LoadRequest, words: Int32Array): void {

@@ -34,7 +34,7 @@ const SPARE_ADDRESS_BYTES = 4 * GIB
 export type OnLingering = (work: Promise<unknown>) => void
 
 /**
- * @returns whether all ranges are records that are now mapped, and intact
+ * @returns whether all ranges are now mapped, and have passed their checks
  * @throws {StoreError} `STORE_IO_FAILED` when the disk cannot read them
  */
 export type LoadFiles = (

@@ -11,7 +11,7 @@ import type { FlatRanges, LogRange, LogSpan } from '../../engine/read/log-span.t
 import type { MappedLog } from '../../engine/read/mapped-log.ts'
 import type { ResidentLog } from '../../engine/read/resident-log.ts'
 import { REACH_BYTES } from './dense-blocks.ts'
-import type { FileRanges } from './load-plan.ts'
+import type { Checks, FileRanges } from './load-plan.ts'
 import type { LoadFiles } from './loader.ts'
 
 /**
@@ -27,10 +27,10 @@ export interface SegmentSource extends ResidentLog {
    */
   load(ranges: readonly LogRange[]): Promise<void>
   /**
-   * Like {@link load}, for single records of the local segments.
+   * Like {@link load}, for single records or regions of the local segments.
    * @returns whether all are intact, and `findLoaded` may be used for them
    */
-  loadRecords?(records: FlatRanges): Promise<boolean>
+  loadRecords?(ranges: FlatRanges, checks: Checks): Promise<boolean>
   /** Drops what it has copied, because the log was cut or the store closes. */
   forget?(): void
 }
@@ -59,8 +59,12 @@ export interface QueueHistory extends ResidentHistory {
   storeTimeOf(queue: QueueKey, queueOffset: number): Promise<number>
 }
 
-export function loadRecords(source: SegmentSource, records: FlatRanges): Promise<boolean> {
-  if (source.loadRecords !== undefined) return source.loadRecords(records)
+export function loadRecords(
+  source: SegmentSource,
+  records: FlatRanges,
+  checks: Checks,
+): Promise<boolean> {
+  if (source.loadRecords !== undefined) return source.loadRecords(records, checks)
   const ranges: LogRange[] = []
   for (let index = 0; index < records.length; index += 2) {
     ranges.push({ physicalOffset: records[index]!, lengthBytes: records[index + 1]! })
@@ -104,15 +108,15 @@ export class MappedSource implements SegmentSource {
 
   async load(ranges: readonly LogRange[]): Promise<void> {
     const flat = ranges.flatMap(({ physicalOffset, lengthBytes }) => [physicalOffset, lengthBytes])
-    await this.#load(flat, false)
+    await this.#load(flat)
   }
 
-  loadRecords(records: FlatRanges): Promise<boolean> {
-    return this.#load(records, true)
+  loadRecords(ranges: FlatRanges, checks: Checks): Promise<boolean> {
+    return this.#load(ranges, checks)
   }
 
   /** Ranges that have expired are left out. */
-  async #load(ranges: FlatRanges, areRecords: boolean): Promise<boolean> {
+  async #load(ranges: FlatRanges, checks?: Checks): Promise<boolean> {
     const files: FileRanges[] = []
     const retained: MappedRegion[] = []
     const lingering: Promise<unknown>[] = []
@@ -127,7 +131,7 @@ export class MappedSource implements SegmentSource {
           region.retain()
           retained.push(region)
           const mapped = isSharedArrayBuffer(region.bytes.buffer) ? region.bytes : undefined
-          files.push({ path, ranges: [], mapped, areRecords })
+          files.push({ path, ranges: [], mapped, checks })
         }
         files[files.length - 1]!.ranges.push(offset - segment.startOffset, ranges[index + 1]!)
       }

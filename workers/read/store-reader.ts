@@ -32,7 +32,7 @@ import {
   type ListedQueue,
   ResidentReader,
 } from '../../engine/read/resident-reader.ts'
-import { REGION_BYTES, SharedWindow } from '../../engine/read/shared-window.ts'
+import { REGION_LOAD_BYTES, SharedWindow } from '../../engine/read/shared-window.ts'
 import { type MessageStore } from '../../engine/store/message-store.ts'
 import { CachedSource } from './cached-source.ts'
 import { Leases } from './leases.ts'
@@ -117,13 +117,17 @@ export class StoreReader {
   readonly #store: MessageStore
   readonly #loadFiles: LoadFiles
   readonly #waiting: WaitingReads
-  readonly #windows = new ReadWindows((records) => this.#track(loadRecords(this.#source, records)))
+  readonly #windows = new ReadWindows((records) =>
+    this.#track(loadRecords(this.#source, records, 'records')),
+  )
   /** Only with mappings: the portable mode has too little room for it. */
   readonly #shared: SharedWindow | undefined
   readonly #loads = new Set<Promise<unknown>>()
   readonly #minSearches = new Map<ReadableQueue, Promise<unknown>>()
   readonly #recentMinOffsets = new WeakMap<ReadableQueue, number>()
   readonly #view = createRecordView()
+  /** For look-ups that load nothing, and may be made within another read. */
+  readonly #ignored = new Missing()
   #source: SegmentSource
   #resident: ResidentReader
   #missing = new Missing()
@@ -138,9 +142,9 @@ export class StoreReader {
     this.retryPolicy = new ReadRetryPolicy(logger)
     this.#waiting = new WaitingReads((missing) => this.#load(missing), this.retryPolicy)
     this.#source = localSource(store, this.#loadFiles)
-    this.#resident = this.#createResident()
     if (canMap(store.files))
-      this.#shared = new SharedWindow((offsets) => this.#loadRegions(offsets))
+      this.#shared = new SharedWindow((offsets) => this.#track(this.#loadRegions(offsets)))
+    this.#resident = this.#createResident()
   }
 
   get source(): SegmentSource {
@@ -151,6 +155,7 @@ export class StoreReader {
   set source(source: SegmentSource) {
     this.#source = source
     this.#windows.clear()
+    this.#shared?.clear()
     this.#resident = this.#createResident()
   }
 
@@ -358,8 +363,8 @@ export class StoreReader {
   /** Like {@link span}, but undefined when that would wait. */
   spanInMemory(physicalOffset: number, lengthBytes?: number): LogSpan | undefined {
     try {
-      this.#missing.clear()
-      return this.spanIn(this.#missing, physicalOffset, lengthBytes)
+      this.#ignored.clear()
+      return this.spanIn(this.#ignored, physicalOffset, lengthBytes)
     } catch (error) {
       // A read that waits meets it again, and reports it.
       if (isTransient(error)) return undefined
@@ -422,6 +427,7 @@ export class StoreReader {
   /** Drops all that is known about the log's contents, because it was cut. */
   forget(): void {
     this.#windows.clear()
+    this.#shared?.clear()
     this.#source.forget?.()
   }
 
@@ -438,20 +444,31 @@ export class StoreReader {
 
   /** Only in the local segments. The reads that follow meet a failure again, and report it. */
   #preload(physicalOffsets: readonly number[], bytesMax: number): NowOrLater<unknown> {
+    const cold = this.#coldRanges(physicalOffsets, bytesMax)
+    return cold.length > 0 && Promise.allSettled([this.#track(this.#source.load(cold))])
+  }
+
+  /** See `LoadRegions`. It begins at once, since one tick may serve all queues of a catch-up. */
+  async #loadRegions(offsets: readonly number[]): Promise<number[]> {
+    const cold = this.#coldRanges(offsets, REGION_LOAD_BYTES)
+    if (cold.length === 0) return []
+    const ranges = cold.flatMap(({ physicalOffset, lengthBytes }) => [physicalOffset, lengthBytes])
+    const [load] = await Promise.allSettled([loadRecords(this.#source, ranges, 'regions')])
+    if (load.status === 'rejected' || !load.value) return []
+    const whole = cold.filter(({ lengthBytes }) => lengthBytes === REGION_LOAD_BYTES)
+    return whole.map(({ physicalOffset }) => physicalOffset)
+  }
+
+  /** The local ranges that are not in memory. None goes beyond its segment or the log. */
+  #coldRanges(physicalOffsets: readonly number[], bytesMax: number): LogRange[] {
     const { segments, writtenOffset } = this.#store.log
     const { segmentBytes, startOffset } = segments
-    const cold = physicalOffsets.flatMap((physicalOffset): LogRange[] => {
+    return physicalOffsets.flatMap((physicalOffset): LogRange[] => {
       const end = Math.min(alignDown(physicalOffset, segmentBytes) + segmentBytes, writtenOffset)
       const lengthBytes = Math.min(bytesMax, end - physicalOffset)
       if (physicalOffset < startOffset || lengthBytes <= 0) return []
       return this.spanInMemory(physicalOffset, lengthBytes) ? [] : [{ physicalOffset, lengthBytes }]
     })
-    return cold.length > 0 && Promise.allSettled([this.#track(this.#source.load(cold))])
-  }
-
-  /** After the present read, whose `missing` a preload would change. A failure is met again. */
-  #loadRegions(offsets: readonly number[]): void {
-    void this.#track(Promise.resolve().then(() => this.#preload(offsets, REGION_BYTES)))
   }
 
   /** Searches the files of a queue, which may be on the disk. */
@@ -469,7 +486,7 @@ export class StoreReader {
 
   #createResident(): ResidentReader {
     const parts = { ...this.#store.reader.parts, source: this.#source }
-    return new ResidentReader(parts, this.#windows)
+    return new ResidentReader(parts, this.#windows, this.#shared)
   }
 
   /** The result need not be awaited: failed loads are logged where they happen. */

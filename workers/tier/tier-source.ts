@@ -2,6 +2,7 @@
 import { performance } from '../../engine/base/real-timers.ts'
 import type { FlatRanges, LogRange, LogSpan } from '../../engine/read/log-span.ts'
 import { corruptObject, type History, pieceKey, segmentAt } from '../../engine/tier/manifest.ts'
+import type { Checks } from '../read/load-plan.ts'
 import { loadRecords, type SegmentSource } from '../read/segment-source.ts'
 import type { Downloads } from './downloads.ts'
 import type { TieredStore } from './store-tier.ts'
@@ -90,8 +91,8 @@ export class TierSource implements SegmentSource {
     if (remote.length > 0) await this.#blocks.load(remote)
   }
 
-  loadRecords(records: FlatRanges): Promise<boolean> {
-    return loadRecords(this.#local, records)
+  loadRecords(ranges: FlatRanges, checks: Checks): Promise<boolean> {
+    return loadRecords(this.#local, ranges, checks)
   }
 
   forget(): void {

@@ -28,7 +28,7 @@ const at = (position: number, count = 1) => [
   {
     path: 'log',
     ranges: Array.from({ length: count }, (_, index) => [position + index * MIB, 100]).flat(),
-    areRecords: true,
+    checks: 'records' as const,
   },
 ]
 

@@ -38,7 +38,7 @@ function coldSegment(count: number) {
   })
   if (!isPortableRun) dropFromCache(folder.path)
   const segment = log.segments.first!
-  const file = { path: segment.path, ranges: records.flat(), areRecords: true }
+  const file = { path: segment.path, ranges: records.flat(), checks: 'records' as const }
   const isResident = () => records.every((record) => segment.region.isResident(...record))
   return { folder: folder.path, segment, records, file, isResident }
 }

@@ -1,0 +1,86 @@
+/** When the log is read ahead by position, and for how long its regions count as verified. */
+import { setImmediate as nextTick } from 'node:timers/promises'
+import { expect, it, onTestFinished, vi } from 'vitest'
+import { performance } from '../../../engine/base/real-timers.ts'
+import { KIB } from '../../../engine/base/units.ts'
+import { RESIDENT_MS } from '../../../engine/read/read-windows.ts'
+import { MARGIN_BYTES } from '../../../engine/read/record-check.ts'
+import { CACHED_MS } from '../../../engine/read/resident-blocks.ts'
+import { REGION_BYTES, SharedWindow } from '../../../engine/read/shared-window.ts'
+
+const PULL_COUNT = 32
+const END = 32
+
+/** The queues take turns in the log, and some of them are read up to the region END. */
+function catchUp({
+  queueCount = 4,
+  readCount = queueCount,
+  groupCount = 1,
+  lengthBytes = KIB,
+  regionMs = 0,
+  corrupt = -1,
+}: Record<string, number>) {
+  const now = vi.spyOn(performance, 'now')
+  onTestFinished(() => now.mockRestore())
+  const loaded: number[] = []
+  const window = new SharedWindow(async (offsets) => {
+    loaded.push(...offsets.map((offset) => offset / REGION_BYTES))
+    return offsets.filter((offset) => offset !== corrupt * REGION_BYTES)
+  })
+  const queues = Array.from({ length: readCount }, () => ({}) as never)
+  const stride = queueCount * lengthBytes
+  for (let start = 0; start < END * REGION_BYTES; start += PULL_COUNT * stride) {
+    now.mockReturnValue((start / REGION_BYTES) * regionMs)
+    for (const [index, queue] of queues.entries()) {
+      const spans = [0, PULL_COUNT - 1].map((at) => {
+        return { physicalOffset: start + index * lengthBytes + at * stride, lengthBytes }
+      })
+      const read = { spans, messageCount: PULL_COUNT, totalBytes: PULL_COUNT * lengthBytes }
+      for (let group = 0; group < groupCount; group += 1) {
+        window.note(queue, read as never, Number.POSITIVE_INFINITY)
+      }
+    }
+  }
+  return { window, loaded }
+}
+
+it.each([
+  [1, 3],
+  [4, 3],
+  [64, 3],
+  [1024, 8],
+])('loads each region once, ahead of %i queues that want all', (queueCount, aheadCount) => {
+  const { loaded } = catchUp({ queueCount })
+  expect(loaded[0]).toBeLessThanOrEqual(8)
+  expect(loaded).toEqual(loaded.map((_, index) => loaded[0]! + index))
+  expect(loaded.at(-1)).toBe(END + aheadCount)
+})
+
+it.each([
+  ['a few queues want three quarters', { readCount: 3 }],
+  ['many queues want a quarter', { queueCount: 1024, readCount: 256 }],
+  ['many groups want the same queue', { readCount: 1, groupCount: 8 }],
+  ['a few queues are read slowly', { regionMs: CACHED_MS / 3 }],
+  ['a few queues have large messages', { lengthBytes: 16 * KIB }],
+])('loads nothing when %s', (_, load) => {
+  expect(catchUp(load).loaded).toEqual([])
+})
+
+it('vouches only for verified regions, and only for a moment', async () => {
+  const { window } = catchUp({ corrupt: 20 })
+  const startOf = (number: number) => number * REGION_BYTES + MARGIN_BYTES
+  const vouches = (offset: number, nowMs = 0) => window.verifiedEnd(offset, nowMs) > offset
+  expect(vouches(startOf(10))).toBe(false)
+  await nextTick()
+  expect(window.verifiedEnd(startOf(10), 0)).toBe(startOf(20))
+  const edges = [startOf(20) - 1, startOf(20), startOf(21) - 1, startOf(21)]
+  expect(edges.map((offset) => vouches(offset))).toEqual([true, false, false, true])
+  expect(vouches(startOf(10), RESIDENT_MS)).toBe(false)
+})
+
+it('ignores the loads that began before the log was cut', async () => {
+  const { window } = catchUp({})
+  window.clear()
+  await nextTick()
+  expect(window.verifiedEnd(10 * REGION_BYTES, 0)).toBeLessThanOrEqual(10 * REGION_BYTES)
+})
