@@ -24,7 +24,7 @@ export interface QueuePicker {
   (queues: readonly MessageQueue[]): MessageQueue
   /** Whether it picks among the topic's homes, and not from its route. @default false */
   readonly isHome?: boolean
-  /** Whether it picks from the route after all, while that lacks the home. @default false */
+  /** Whether it picks only for the first attempt of an unordered send. @default false */
   readonly isMovable?: boolean
 }
 

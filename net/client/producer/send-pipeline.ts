@@ -44,6 +44,8 @@ import { TopicHomes } from './topic-homes.ts'
 const COMPRESSIONS_MAX = 4
 /** Longest time for which ordered sends wait for a route without a lost queue. */
 const REROUTE_MS = 1000
+/** Time for which movable sends begin elsewhere after a broker has failed one. */
+const AVOIDED_MS = 30_000
 
 type PrepareLine = Fifo<{ readonly send: Send; readonly sinceMs: number }>
 
@@ -96,6 +98,8 @@ export class SendPipeline implements SendOwner {
   readonly #missed = new WeakMap<Send, ClientError>()
   /** Routes that have outlasted such a wait. Further sends do not wait for their end. */
   readonly #lasting = new WeakSet<readonly MessageQueue[]>()
+  /** By broker. */
+  readonly #avoidedUntilMs = new Map<string, number>()
   #sequence = 0
 
   constructor(instance: ClientInstance, config: SenderConfig) {
@@ -150,6 +154,10 @@ export class SendPipeline implements SendOwner {
     if (isOvertaken || this.#lasting.has(send.queues)) return send.reject(error)
     this.#missed.set(send, error)
     this.#awaitNewRoute(send)
+  }
+
+  avoid(brokerName: string): void {
+    this.#avoidedUntilMs.set(brokerName, performance.now() + AVOIDED_MS)
   }
 
   ended(send: Send): void {
@@ -334,10 +342,15 @@ export class SendPipeline implements SendOwner {
     for (const send of later) waiting.add(send)
   }
 
-  #movedIfAbsent(home: MessageQueue, choice: QueuePicker): MessageQueue {
-    const routed = this.#instance.routes.knownWriteRoute(home.topic)?.writeQueues ?? []
-    const isAbsent = !routed.some(({ brokerName }) => brokerName === home.brokerName)
-    return isAbsent && routed.length > 0 ? choice(routed) : home
+  /** Begins at `home`, or at a substitute if its broker is absent or has failed recently. */
+  #tryHomeFirst(send: Send, home: MessageQueue, choice: QueuePicker): void {
+    const known = this.#instance.routes.knownWriteRoute(home.topic)?.writeQueues ?? []
+    const routed = known.length > 0 ? known : [home]
+    const nowMs = performance.now()
+    const usable = routed.filter((one) => (this.#avoidedUntilMs.get(one.brokerName) ?? 0) <= nowMs)
+    const offered = usable.length > 0 ? usable : routed
+    const hasHome = offered.some(({ brokerName }) => brokerName === home.brokerName)
+    send.tryFirst(hasHome ? home : choice(offered), routed, this.#roundRobinOf(routed))
   }
 
   #choose(send: Send, queues: readonly MessageQueue[], leftMs?: number): void {
@@ -347,10 +360,10 @@ export class SendPipeline implements SendOwner {
     let queue: MessageQueue
     try {
       queue = choice(queues)
-      if (choice.isMovable === true) queue = this.#movedIfAbsent(queue, choice)
     } catch (error) {
       return send.reject(error as Error)
     }
+    if (choice.isMovable === true) return this.#tryHomeFirst(send, queue, choice)
     send.queues = queues
     this.#passedOf(queue.topic).queues = queues
     this.#connect(send, queue)

@@ -24,7 +24,7 @@ import {
 /** How a message is to be sent. */
 export interface SendPlan {
   readonly timeoutMs: number
-  /** Makes the send an ordered one. @default any queue */
+  /** Makes the send an ordered one, unless it is movable. @default any queue */
   readonly choice?: QueueChoice | undefined
   /** Whether the send ends, without a result, when its request is written. @default false */
   readonly isOneway?: boolean
@@ -44,6 +44,8 @@ export interface SendOwner {
   repeat(send: Send): void
   /** Lets an ordered send choose again from a new route, or else rejects it with `error`. */
   reroute(send: Send, error: ClientError): void
+  /** Lets the next movable sends begin at other brokers. */
+  avoid(brokerName: string): void
   ended(send: Send): void
 }
 
@@ -114,7 +116,16 @@ export class Send implements AttemptListener {
   /** With hooks, the time limit of an attempt begins after them. */
   get attemptDeadlineMs(): number | undefined {
     const isShared = this.scope === undefined && this.#owner.config.attemptTimeoutMs === 0
-    return isShared ? this.deadlineMs : undefined
+    return isShared && !this.#isMovable ? this.deadlineMs : undefined
+  }
+
+  get #isMovable(): boolean {
+    const { choice } = this.plan
+    return typeof choice === 'function' && choice.isMovable === true
+  }
+
+  get #isOrdered(): boolean {
+    return this.plan.choice !== undefined && !this.#isMovable
   }
 
   /** Tries one of `queues` after the other. `leftMs` saves a reading of the clock. */
@@ -122,6 +133,13 @@ export class Send implements AttemptListener {
     this.queues = queues
     this.#roundRobin = roundRobin
     this.#tryNext(leftMs)
+  }
+
+  /** {@link tryAny} with a given queue for the first attempt. */
+  tryFirst(first: MessageQueue, queues: readonly MessageQueue[], roundRobin: RoundRobin): void {
+    this.queues = queues
+    this.#roundRobin = roundRobin
+    this.#tryNext(this.leftMs, first)
   }
 
   /** Makes one attempt, to `queue`. */
@@ -138,7 +156,7 @@ export class Send implements AttemptListener {
   }
 
   stored(receipt: SendResult | undefined): void {
-    const mayRetry = this.#owner.config.retryWhenNotSafe && this.plan.choice === undefined
+    const mayRetry = this.#owner.config.retryWhenNotSafe && !this.#isOrdered
     if (!mayRetry || receipt === undefined || receipt.status === 'SEND_OK') {
       return this.#resolve(receipt)
     }
@@ -150,8 +168,9 @@ export class Send implements AttemptListener {
   failed(error: Error): void {
     if (!(error instanceof ClientError)) return this.reject(error)
     if (this.#owner.config.retryCountMax > 0 && isQueueMissing(error)) return this.#missed(error)
-    if (this.plan.choice !== undefined) return this.#failedInOrder(error)
+    if (this.#isOrdered) return this.#failedInOrder(error)
     if (!this.#isWorthRetrying(error)) return this.#giveUp(error)
+    if (this.#isMovable) this.#owner.avoid(this.queue!.brokerName)
     this.#lastError = error
     if (isRateLimited(error) && this.#owner.config.retryCountMax > 0) {
       // Such attempts do not count: only the time limit ends them.
@@ -186,7 +205,7 @@ export class Send implements AttemptListener {
   /** The route is old. Such attempts do not count: each rules out a queue. */
   #missed(error: ClientError): void {
     const { choice } = this.plan
-    if (typeof choice === 'function') return this.#owner.reroute(this, error)
+    if (typeof choice === 'function' && this.#isOrdered) return this.#owner.reroute(this, error)
     const { brokerName, queueId } = this.queue!
     this.queues = this.queues.filter(
       (one) => one.brokerName !== brokerName || one.queueId < queueId,
@@ -224,18 +243,25 @@ export class Send implements AttemptListener {
     })
   }
 
-  #tryNext(leftMs = this.leftMs): void {
+  #tryNext(leftMs = this.leftMs, first?: MessageQueue): void {
     const { attempts, config } = this.#owner
-    const { attemptTimeoutMs, retryCountMax } = config
+    const { retryCountMax } = config
     if (this.#failureCount > retryCountMax || leftMs <= 0) return this.#giveUp()
     const preferences = brokerPreferences(this.#tried, attempts.faults)
-    this.queue = this.#roundRobin!.next(this.queues, preferences)
+    this.queue = first ?? this.#roundRobin!.next(this.queues, preferences)
     const { renewId } = this.message
     if (renewId !== undefined && this.#tried.length > 0) {
       this.message = { ...this.message, ...renewId() }
     }
-    const hasAllTime = attemptTimeoutMs === 0 || this.#failureCount >= retryCountMax
-    this.attempt(hasAllTime ? leftMs : Math.min(leftMs, attemptTimeoutMs))
+    const limitMs = this.#isMovable ? this.#shareOf(leftMs) : config.attemptTimeoutMs
+    const hasAllTime = limitMs === 0 || this.#failureCount >= retryCountMax
+    this.attempt(hasAllTime ? leftMs : Math.min(leftMs, limitMs))
+  }
+
+  /** Keeps time for an untried broker: a repeated command would begin at the hanging one again. */
+  #shareOf(leftMs: number): number {
+    const used = [...this.#tried, this.queue!.brokerName]
+    return this.queues.some(({ brokerName }) => !used.includes(brokerName)) ? leftMs / 2 : leftMs
   }
 
   #giveUp(error = this.#allFailed()): void {
