@@ -33,8 +33,6 @@ const RENEWAL_CHECKS = 8
 const STUCK_MS = 1_000
 /** The part of a feed's limits that stuck queues keep when these are reached. */
 const STUCK_SHARE = 0.5
-/** The pause of a failing queue that the consumer has no room for doubles up to this many ms. */
-const EVICTION_MS_MAX = 10_000
 
 /**
  * The POP mode of a push consumer: pops from every broker of its topics, keeps the messages
@@ -203,7 +201,7 @@ export class PushPopping {
       feed.heldCount - otherCount > STUCK_SHARE * countMax ||
       feed.heldBytes - otherBytes > STUCK_SHARE * bytesMax
     for (const batch of stuck) if (isCrowded()) this.#releaseUncalled(batch)
-    // The others keep their exact pauses and counts of attempts.
+    // The others keep their exact counts of attempts.
     for (const batch of stuck.reverse()) if (isCrowded()) this.#evictIfPaused(batch)
   }
 
@@ -217,10 +215,8 @@ export class PushPopping {
   #evictIfPaused(batch: PoppedBatch): void {
     const { pauseMs } = batch
     if (pauseMs === undefined) return
-    const evicted = this.#forget(batch)
-    const doubledMs = pauseMs * 2 ** (evicted[0]?.pulled.message.reconsumeTimes ?? 0)
-    const change = { invisibleMs: Math.max(pauseMs, Math.min(doubledMs, EVICTION_MS_MAX)) }
-    for (const { receipt } of evicted) {
+    const change = { invisibleMs: pauseMs }
+    for (const { receipt } of this.#forget(batch)) {
       void this.#track(batch.feed.source.settle('release', receipt.change(change)))
     }
   }

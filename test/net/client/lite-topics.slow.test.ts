@@ -1,12 +1,11 @@
 /** Goal: the client, the commands and the console handle the lite topics of several brokers. */
-import { afterAll, beforeAll, expect, test, vi } from 'vitest'
+import { afterAll, beforeAll, expect, test } from 'vitest'
 import { deferred } from '../../../engine/base/deferred.ts'
 import {
   PushConsumer,
   SimpleConsumer,
   type SimpleConsumerOptions,
 } from '../../../net/client/index.ts'
-import { Receipt } from '../../../net/client/pop/receipt.ts'
 import type { LiteTopics } from '../../../net/console/topic-answers.ts'
 import { RequestCode } from '../../../net/protocol/request-code.ts'
 import { AgenaProcess } from '../../helpers/agena-process.ts'
@@ -83,21 +82,6 @@ test.each([
   for (const name of names) {
     expect(consumed.filter((body) => body.startsWith(`${name}:`))).toEqual(bodiesOf(name))
   }
-})
-
-test('without room, the pause of a failing name begins as set, and doubles', OPTIONS, async () => {
-  await using chats = await openChats(place)
-  await chats.send('ann:0')
-  using change = vi.spyOn(Receipt.prototype, 'change')
-  await using _consumer = await PushConsumer.start({
-    ...chats.options,
-    liteTopics: ['ann'],
-    queueCountMax: 1,
-    suspendMs: 50,
-    onMessage: async () => 'later',
-  })
-  const pauses = () => change.mock.calls.slice(0, 3).map(([{ invisibleMs }]) => invisibleMs)
-  await expect.poll(pauses, SOON).toEqual([50, 100, 200])
 })
 
 test('a slow name holds up no other when the broker delivers it again', OPTIONS, async () => {
