@@ -57,7 +57,7 @@ export interface ConsumerState {
   readonly startedMs: number
   /** Null for a consumer that does not list its queues. */
   readonly queueCount: number | null
-  /** False for a gRPC consumer, which reports none. */
+  /** False for gRPC, pull and simple consumers, which report none. */
   readonly hasRates: boolean
   /** Messages a second in the last minute. */
   readonly succeededPerSecond: number

@@ -3,7 +3,7 @@ import { systemClock } from '../../../engine/base/real-timers.ts'
 import { committedOffsetOf } from '../../client/admin/groups.ts'
 import type { ClusterBroker } from '../../client/admin/index.ts'
 import type { ClientConnection } from '../../protocol/connections.ts'
-import { type ConsumerRunningInfo, GRPC_PROPERTY } from '../../protocol/consumer-running-info.ts'
+import type { ConsumerRunningInfo } from '../../protocol/consumer-running-info.ts'
 import { compareQueues } from '../../protocol/message-queue.ts'
 import type { Questions } from '../api.ts'
 import type { ConsumerRow, ConsumerState, GroupDetail, QueueRow } from '../group-answers.ts'
@@ -12,7 +12,7 @@ import { consumerName } from '../verdict/consumer-name.ts'
 import { byTimeBehind, type ClusterWatch } from '../watch/cluster-watch.ts'
 import { type GroupMembers, groupMembers, memberThreads } from '../watch/group-members.ts'
 import type { GroupTrack } from '../watch/group-track.ts'
-import { hostOf, isSame, listsQueues } from '../watch/inspection.ts'
+import { hostOf, isSame, listsQueues, reportsRates } from '../watch/inspection.ts'
 import type { QueueTrack } from '../watch/queue-track.ts'
 import { isOfGroup } from '../watch/system-names.ts'
 import type { Workspace } from '../workspace.ts'
@@ -134,7 +134,7 @@ function stateOf(info: ConsumerRunningInfo): ConsumerState {
     version: info.properties.get('PROP_CLIENT_VERSION') ?? '',
     startedMs: Number(info.properties.get('PROP_CONSUMER_START_TIMESTAMP') ?? 0),
     queueCount: listsQueues(info) ? info.mqTable.length : null,
-    hasRates: !info.properties.has(GRPC_PROPERTY),
+    hasRates: reportsRates(info),
     succeededPerSecond: statuses.reduce((sum, { consumeOKTPS }) => sum + consumeOKTPS, 0),
     failedPerSecond: statuses.reduce((sum, { consumeFailedTPS }) => sum + consumeFailedTPS, 0),
     callMs: Math.max(0, ...statuses.map(({ consumeRT }) => consumeRT)),

@@ -87,6 +87,13 @@ export function listsQueues({ mqPopTable, mqTable, properties }: ConsumerRunning
   return type !== PULLS_BY_ITSELF || mqTable.length > 0
 }
 
+/** Only the push consumers of the remoting protocol count successes and failures. */
+export function reportsRates({ properties }: Pick<ConsumerRunningInfo, 'properties'>): boolean {
+  const type = properties.get('PROP_CONSUME_TYPE')
+  if (type === PULLS_BY_ITSELF || properties.has(GRPC_PROPERTY)) return false
+  return type !== POPS || properties.has('PROP_THREADPOOL_CORE_SIZE')
+}
+
 function heldQueue(info: ConsumerRunningInfo, queue: MessageQueue): HeldQueue | undefined {
   const found = info.mqTable.find(([held]) => isSame(held, queue))?.[1]
   if (found === undefined || found.droped) return undefined
