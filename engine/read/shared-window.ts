@@ -6,9 +6,9 @@
  *                 └─ behind ─┘└─ a read ─┘└─ ahead ──┘
  *
  * - A wide read spans regions, as with hundreds of queues, whose own windows would have no room. If
- *   it begins in or after a dense region, as much is loaded after it as it spans.
- * - A narrow read has a window of its own, which guesses nothing. This one takes over only after a
- *   run of full regions that were read quickly, and stays ahead by a quarter of that run.
+ *   such reads have made its beginning dense, as much is loaded after it as it spans.
+ * - A narrow read has a window of its own, which guesses nothing. This one saves only CPU time, so
+ *   it takes over after a run of full regions that were read faster than a usual volume allows.
  *
  * Like the windows of queues, this only saves time, and may be dropped at any moment.
  */
@@ -29,9 +29,10 @@ const SPAN_BYTES_MAX = Math.min(256 * MIB, usableMemory() / 16)
 /** So at most half of what is loaded is not wanted. */
 const DENSE_BYTES = REGION_BYTES / 2
 const FULL_BYTES = (REGION_BYTES * 7) / 8
-/** For narrow reads: the regions ahead, and the full ones behind for each of them. */
-const AHEAD_COUNT_MAX = 3
-const BEHIND_PER_AHEAD = 4
+/** For narrow reads: such a run, at 200 MB/s or more, and the regions that are loaded after it. */
+const RUN_COUNT = 8
+const RUN_MS = Math.min(170, CACHED_MS)
+const AHEAD_COUNT = 2
 /** Lists of larger messages cost little per byte. */
 const NARROW_MESSAGE_BYTES_MAX = 8 * KIB
 /** All is forgotten after such a pause, and at this age. */
@@ -39,27 +40,36 @@ const PAUSE_MS = 2 * CACHED_MS
 const AGE_MS_MAX = 5_000
 
 /**
- * Brings {@link REGION_LOAD_BYTES} from each offset into memory, unless they are there. It never
- * rejects: the next read of a missing record reports why.
+ * Brings {@link REGION_LOAD_BYTES} from each offset into memory, unless they are there or the disk
+ * is slow. It never rejects: the next read of a missing record reports why.
  * @returns the offsets of those that are now mapped, and intact between their margins
  */
 export type LoadRegions = (offsets: readonly number[]) => Promise<readonly number[]>
 
 class Region {
-  /** A read counts as if its records were spread evenly. */
-  wantedBytes = 0
-  wantedMs = 0
+  /** What each kind of read has wanted, as if the records of a read were spread evenly. */
+  wideBytes = 0
+  narrowBytes = 0
+  narrowMs = 0
   isRequested = false
+  hasEnded = false
   /** Until then, its records are known to be intact and in memory. */
   residentUntilMs = 0
+}
+
+/** The part of the log that a read spans, and the size of its records. */
+interface Read {
+  readonly start: number
+  readonly end: number
+  readonly totalBytes: number
 }
 
 export class SharedWindow {
   readonly #load: LoadRegions
   /** By their numbers. */
   #regions = new Map<number, Region>()
-  /** Where the last read of each queue has ended, so that further groups do not count. */
-  readonly #countedOffsets = new Map<ReadableQueue, number>()
+  /** The foremost of each queue, so that further groups do not count. */
+  readonly #lastReads = new Map<ReadableQueue, Read>()
   #beganMs = 0
   #usedMs = 0
 
@@ -79,26 +89,19 @@ export class SharedWindow {
     if (!isWide && totalBytes > messageCount * NARROW_MESSAGE_BYTES_MAX) return
     const nowMs = performance.now()
     this.#expire(nowMs)
-    if (start < (this.#countedOffsets.get(queue) ?? 0)) return
-    this.#countedOffsets.set(queue, end)
-    const [first, last] = [regionOf(start), regionOf(end)]
-    if (isWide) {
-      const bytes = (totalBytes * REGION_BYTES) / spanBytes
-      for (let number = first; number < last; number += 1) this.#want(number, bytes, nowMs)
-      if (!this.#isDense(first) && !this.#isDense(first - 1)) return
-      this.#request(last, regionOf(end + spanBytes) + 1)
-    } else {
-      const share = first === last ? 1 : (last * REGION_BYTES - start) / spanBytes
-      this.#want(first, share * totalBytes, nowMs)
-      this.#want(last, (1 - share) * totalBytes, nowMs)
-      this.#request(last + 1, last + this.#aheadCountAt(first, nowMs))
-    }
+    const before = this.#lastReads.get(queue)
+    if (before !== undefined && start < before.end) return
+    const read = { start, end, totalBytes }
+    this.#lastReads.set(queue, read)
+    if (isWide) this.#noteWide(read, before ?? read)
+    else this.#noteNarrow(read, nowMs)
   }
 
-  /** Whether the log at an offset was loaded a moment ago, or is on its way. */
+  /** Whether the log at an offset was verified a moment ago, or is on its way. */
   covers(physicalOffset: number, nowMs: number): boolean {
     if (nowMs - this.#usedMs >= PAUSE_MS) return false
-    return this.#regions.get(regionOf(physicalOffset))?.isRequested === true
+    const region = this.#regions.get(regionOf(physicalOffset))
+    return region?.isRequested === true && (!region.hasEnded || nowMs < region.residentUntilMs)
   }
 
   /** How far the records from an offset on are intact and in memory. At most that offset if not. */
@@ -112,28 +115,41 @@ export class SharedWindow {
   /** Loads that are in progress then report to the old regions. */
   clear(): void {
     this.#regions = new Map()
-    this.#countedOffsets.clear()
+    this.#lastReads.clear()
   }
 
-  #want(number: number, bytes: number, nowMs: number): void {
-    const region = this.#regionAt(number)
-    region.wantedBytes += bytes
-    region.wantedMs = nowMs
+  #noteWide({ start, end, totalBytes }: Read, before: Read): void {
+    const [first, last] = [regionOf(start), regionOf(end)]
+    const bytes = (totalBytes * REGION_BYTES) / (end - start)
+    for (let number = first; number < last; number += 1) this.#regionAt(number).wideBytes += bytes
+    if (!this.#isDense(first) && !this.#isDense(first - 1)) return
+    // One long span may only be the gap between two bursts.
+    const aheadBytes = Math.min(end - start, before.end - before.start)
+    this.#request(last, regionOf(end + aheadBytes) + 1)
+  }
+
+  #noteNarrow({ start, end, totalBytes }: Read, nowMs: number): void {
+    const [first, last] = [regionOf(start), regionOf(end)]
+    const share = first === last ? 1 : (last * REGION_BYTES - start) / (end - start)
+    const region = this.#regionAt(first)
+    region.narrowBytes += share * totalBytes
+    region.narrowMs = nowMs
+    if (last > first) this.#regionAt(last).narrowBytes += (1 - share) * totalBytes
+    // Other queues may still be in the region before this one.
+    if (this.#endsRun(first - 2, nowMs)) this.#request(last + 1, last + AHEAD_COUNT)
   }
 
   #isDense(number: number): boolean {
-    return this.#regionAt(number).wantedBytes >= DENSE_BYTES
+    return this.#regionAt(number).wideBytes >= DENSE_BYTES
   }
 
-  /** The region just before the read does not count, since other queues may still be in it. */
-  #aheadCountAt(number: number, nowMs: number): number {
-    let count = 0
-    for (; count < AHEAD_COUNT_MAX * BEHIND_PER_AHEAD; count += 1) {
-      const region = this.#regions.get(number - 2 - count)
-      if (region === undefined || region.wantedBytes < FULL_BYTES) break
-      if (nowMs - region.wantedMs >= CACHED_MS) break
+  #endsRun(last: number, nowMs: number): boolean {
+    for (let number = last - RUN_COUNT + 1; number <= last; number += 1) {
+      const region = this.#regions.get(number)
+      if (region === undefined || region.narrowBytes < FULL_BYTES) return false
+      if (nowMs - region.narrowMs >= RUN_MS) return false
     }
-    return Math.floor(count / BEHIND_PER_AHEAD)
+    return true
   }
 
   #request(first: number, last: number): void {
@@ -146,12 +162,13 @@ export class SharedWindow {
     if (offsets.length > 0) void this.#loadInto(this.#regions, offsets)
   }
 
-  /** The trust counts from the start, because a slow disk takes seconds for many regions. */
+  /** The trust counts from the start, because many regions may take seconds. */
   async #loadInto(regions: Map<number, Region>, offsets: readonly number[]): Promise<void> {
     const untilMs = performance.now() + RESIDENT_MS
     for (const offset of await this.#load(offsets)) {
       regions.get(regionOf(offset))!.residentUntilMs = untilMs
     }
+    for (const offset of offsets) regions.get(regionOf(offset))!.hasEnded = true
   }
 
   #regionAt(number: number): Region {

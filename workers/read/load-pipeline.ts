@@ -50,6 +50,8 @@ export interface LoadReport {
   isVerified: boolean
   /** Whether a file ends before one of its ranges does. */
   isShort?: boolean
+  /** Nothing was read: regions are a guess, for which a slow disk has no bandwidth to spare. */
+  isDeclined?: boolean
   /** The first one. The other extents are loaded in spite of it. */
   failure?: LoadFailure
 }
@@ -122,6 +124,9 @@ export class LoadPipeline {
     const job = { extents, report: { id, isVerified }, announcedCount: 0, endedCount: 0 }
     const nowMs = performance.now()
     this.#limits.update(nowMs)
+    if (files[0]?.checks === 'regions' && !this.#limits.isFast) {
+      return this.#onReport({ id, isVerified: false, isDeclined: true })
+    }
     this.#dense.add(extents, nowMs)
     if (extents.length === 0) this.#onReport(job.report)
     else if (extents.length <= SHORT_COUNT_MAX) this.#short.push(job)

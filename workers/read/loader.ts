@@ -64,7 +64,7 @@ export class Loader {
 
   /** See {@link LoadFiles}. */
   async load(files: readonly FileRanges[], listeners: LoadListeners = {}): Promise<boolean> {
-    const { failure, isShort, isVerified } =
+    const { failure, isDeclined, isShort, isVerified } =
       (await this.#loadInThread(files, listeners)) ?? (await this.#loadInPool(files))
     if (failure !== undefined) {
       const { message, code } = failure
@@ -72,6 +72,7 @@ export class Loader {
     }
     // The readers of verified records ask no hint.
     if (isVerified) return true
+    if (isDeclined === true) return false
     for (const { path, ranges } of files) {
       loadedPages.add(path, ranges, isShort === true ? sizeOf(path) : undefined)
     }

@@ -5,11 +5,12 @@ import { performance } from '../../../engine/base/real-timers.ts'
 import { KIB } from '../../../engine/base/units.ts'
 import { RESIDENT_MS } from '../../../engine/read/read-windows.ts'
 import { MARGIN_BYTES } from '../../../engine/read/record-check.ts'
-import { CACHED_MS } from '../../../engine/read/resident-blocks.ts'
 import { REGION_BYTES, SharedWindow } from '../../../engine/read/shared-window.ts'
 
 const PULL_COUNT = 32
 const END = 32
+/** Of other topics, after each burst. */
+const GAP_BYTES = 40 * REGION_BYTES
 
 /** The queues take turns in the log, and some of them are read up to the region END. */
 function catchUp({
@@ -19,6 +20,7 @@ function catchUp({
   lengthBytes = KIB,
   regionMs = 0,
   corrupt = -1,
+  burstBytes = Number.POSITIVE_INFINITY,
 }: Record<string, number>) {
   const now = vi.spyOn(performance, 'now')
   onTestFinished(() => now.mockRestore())
@@ -33,7 +35,8 @@ function catchUp({
     now.mockReturnValue((start / REGION_BYTES) * regionMs)
     for (const [index, queue] of queues.entries()) {
       const spans = [0, PULL_COUNT - 1].map((at) => {
-        return { physicalOffset: start + index * lengthBytes + at * stride, lengthBytes }
+        const own = start + index * lengthBytes + at * stride
+        return { physicalOffset: own + Math.floor(own / burstBytes) * GAP_BYTES, lengthBytes }
       })
       const read = { spans, messageCount: PULL_COUNT, totalBytes: PULL_COUNT * lengthBytes }
       for (let group = 0; group < groupCount; group += 1) {
@@ -45,13 +48,13 @@ function catchUp({
 }
 
 it.each([
-  [1, 3],
-  [4, 3],
-  [64, 3],
+  [1, 2],
+  [4, 2],
+  [64, 2],
   [1024, 8],
 ])('loads each region once, ahead of %i queues that want all', (queueCount, aheadCount) => {
   const { loaded } = catchUp({ queueCount })
-  expect(loaded[0]).toBeLessThanOrEqual(8)
+  expect(loaded[0]).toBeLessThanOrEqual(12)
   expect(loaded).toEqual(loaded.map((_, index) => loaded[0]! + index))
   expect(loaded.at(-1)).toBe(END + aheadCount)
 })
@@ -60,27 +63,36 @@ it.each([
   ['a few queues want three quarters', { readCount: 3 }],
   ['many queues want a quarter', { queueCount: 1024, readCount: 256 }],
   ['many groups want the same queue', { readCount: 1, groupCount: 8 }],
-  ['a few queues are read slowly', { regionMs: CACHED_MS / 3 }],
+  ['a few queues come in short bursts', { burstBytes: 6_000_000 }],
+  ['more queues come in longer bursts', { queueCount: 64, burstBytes: 37_000_000 }],
+  ['a few queues are read at 125 MB/s', { regionMs: 33 }],
   ['a few queues have large messages', { lengthBytes: 16 * KIB }],
 ])('loads nothing when %s', (_, load) => {
   expect(catchUp(load).loaded).toEqual([])
+})
+
+it('does not take the gap between two bursts for the span of many queues', () => {
+  const { loaded } = catchUp({ queueCount: 300, burstBytes: 70_000_000 })
+  expect(loaded.length).toBeGreaterThan(0.8 * END)
+  expect(loaded.length).toBeLessThan(1.3 * END)
 })
 
 it('vouches only for verified regions, and only for a moment', async () => {
   const { window } = catchUp({ corrupt: 20 })
   const startOf = (number: number) => number * REGION_BYTES + MARGIN_BYTES
   const vouches = (offset: number, nowMs = 0) => window.verifiedEnd(offset, nowMs) > offset
-  expect(vouches(startOf(10))).toBe(false)
+  expect(vouches(startOf(15))).toBe(false)
   await nextTick()
-  expect(window.verifiedEnd(startOf(10), 0)).toBe(startOf(20))
+  expect(window.verifiedEnd(startOf(15), 0)).toBe(startOf(20))
+  expect([19, 20].map((number) => window.covers(startOf(number), 0))).toEqual([true, false])
   const edges = [startOf(20) - 1, startOf(20), startOf(21) - 1, startOf(21)]
   expect(edges.map((offset) => vouches(offset))).toEqual([true, false, false, true])
-  expect(vouches(startOf(10), RESIDENT_MS)).toBe(false)
+  expect(vouches(startOf(15), RESIDENT_MS)).toBe(false)
 })
 
 it('ignores the loads that began before the log was cut', async () => {
   const { window } = catchUp({})
   window.clear()
   await nextTick()
-  expect(window.verifiedEnd(10 * REGION_BYTES, 0)).toBeLessThanOrEqual(10 * REGION_BYTES)
+  expect(window.verifiedEnd(15 * REGION_BYTES, 0)).toBeLessThanOrEqual(15 * REGION_BYTES)
 })

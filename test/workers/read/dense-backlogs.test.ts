@@ -14,7 +14,7 @@ import { MemoryDisk } from '../../helpers/memory-disk/memory-disk.ts'
 import { SteppedStore } from '../../helpers/stepped-store.ts'
 
 const OPTIONS = {
-  segmentBytes: 48 * MIB,
+  segmentBytes: 64 * MIB,
   messageBytesMax: MIB,
   consumeQueueFileBytes: 20 * 10_000,
   indexSlotCount: 16,
@@ -22,12 +22,12 @@ const OPTIONS = {
 }
 const QUEUE_IDS = [0, 1]
 /** Where the verified parts of two regions meet. */
-const EDGE = 36 * MIB + MARGIN_BYTES
+const EDGE = 52 * MIB + MARGIN_BYTES
 const IN_BODY = 200
 
 const stepped = new SteppedStore(new MemoryDisk(), '/store', OPTIONS)
 const offsets: number[] = []
-while ((offsets.at(-1) ?? 0) < 46 * MIB) {
+while ((offsets.at(-1) ?? 0) < 62 * MIB) {
   const body = 'b'.repeat(KIB + ((offsets.length * 997) % (10 * KIB)))
   for (const queueId of QUEUE_IDS) offsets.push(stepped.append({ body, queueId }))
 }
@@ -95,7 +95,7 @@ it('verifies regions instead of listed records', async () => {
   const seen = await catchUp()
   expect(seen).toMatchObject({ failed: [], count: offsets.length })
   expect(seen.verifiedCount).toBeGreaterThanOrEqual(4)
-  expect(seen.listedEnd).toBeLessThan(32 * MIB)
+  expect(seen.listedEnd).toBeLessThan(48 * MIB)
 })
 
 it.each([

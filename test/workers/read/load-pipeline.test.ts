@@ -172,3 +172,14 @@ it.each([
   blocks.review(2)
   expect(blocks.take(extents[500]!, 2) !== undefined).toBe(row.isTaken)
 })
+
+it('declines regions on a slow disk, and loads the rest', () => {
+  using update = vi.spyOn(DiskLimits.prototype, 'update')
+  update.mockImplementation(function (this: DiskLimits) {
+    this.isFast = false
+  })
+  const region = { path: 'log', ranges: [0, 4 * MIB], checks: 'regions' as const }
+  const { announced, reports } = run([region, spread(2, MIB)])
+  expect(announced).toEqual([KIB, KIB])
+  expect(reports.map(({ isDeclined }) => isDeclined)).toEqual([true, undefined])
+})
