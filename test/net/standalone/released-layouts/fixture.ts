@@ -16,6 +16,15 @@ export const CHATS = {
 /** The group `gateways` has consumed so many messages of `ann`. */
 export const CONSUMED_COUNT = 3
 
+/** From 0.6.0 on, the store has this subscription. */
+export const SUBSCRIBER = {
+  clientId: 'phone',
+  group: 'phones',
+  topic: 'Chats',
+  liteTopicSet: ['bo'],
+}
+export const SUBSCRIPTIONS_FILE = 'data/agena/lite-subscriptions.json'
+
 /** The messages of `Sensors` that have also entered a light queue. */
 export const DOOR = { queue: '%LMQ%door', bodies: ['open', 'closed'] }
 

@@ -3,13 +3,23 @@ import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { SimpleConsumer } from '../../../../net/client/index.ts'
+import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { packFolder } from '../../../../scripts/pack-folder.ts'
 import { AgenaProcess, runAgena } from '../../../helpers/agena-process.ts'
 import { RawMember } from '../../../helpers/raw-member.ts'
 import { temporaryFolder } from '../../../helpers/temporary-folder.ts'
 import { Subscription } from '../../broker/pop/pop-broker.ts'
 import { CLUSTER, type RunningShards } from '../../cli/shards/running-shards.ts'
-import { CHATS, CONSUMED_COUNT, DOOR, fixtureOf, PARTNER, startBroker } from './fixture.ts'
+import {
+  CHATS,
+  CONSUMED_COUNT,
+  DOOR,
+  fixtureOf,
+  PARTNER,
+  SUBSCRIBER,
+  SUBSCRIPTIONS_FILE,
+  startBroker,
+} from './fixture.ts'
 
 /** A broker uploads its segments and tables, and reviews its layouts, within this time. */
 const UPLOADED_MS = 75_000
@@ -22,7 +32,9 @@ async function admin({ namesrv }: RunningShards, ...words: string[]): Promise<vo
 async function writeLightQueues(running: RunningShards): Promise<void> {
   const attributes = ['--attributes', '+lite.bind.topic=Chats']
   await admin(running, 'updateTopic', '-t', 'Chats', '-a', '+message.type=LITE')
-  await admin(running, 'updateSubGroup', '-g', 'gateways', '-o', 'true', ...attributes)
+  for (const group of ['gateways', SUBSCRIBER.group]) {
+    await admin(running, 'updateSubGroup', '-g', group, '-o', 'true', ...attributes)
+  }
   await using member = new RawMember(running.brokers[0]!, 'one')
   const ask = member.ask.bind(member)
   for (const [name, bodies] of Object.entries(CHATS)) {
@@ -58,6 +70,9 @@ async function write(target: string, signal: NodeJS.Signals): Promise<void> {
     await partner.ready()
     const fifo = ['-a', '+message.type=FIFO', '-r', '2', '-w', '2']
     await admin(running, 'updateTopic', '-t', 'Payments', ...fifo)
+    await using member = new RawMember(running.brokers[0]!, SUBSCRIBER.clientId)
+    const change = { subscriptionSet: [{ action: 'PARTIAL_ADD', ...SUBSCRIBER }] }
+    await member.ask(RequestCode.LITE_SUBSCRIPTION_CTL, {}, Buffer.from(JSON.stringify(change)))
     await sleep(UPLOADED_MS)
     await running.server.stop(signal)
   } finally {
@@ -65,6 +80,8 @@ async function write(target: string, signal: NodeJS.Signals): Promise<void> {
   }
   const layouts = readFileSync(join(folder.path, 'data/agena/topic-layouts.json'), 'utf8')
   if (!layouts.includes(PARTNER.name)) throw new Error(`the layout is incomplete: ${layouts}`)
+  const saved = readFileSync(join(folder.path, SUBSCRIPTIONS_FILE), 'utf8')
+  if (!saved.includes(SUBSCRIBER.group)) throw new Error(`the subscription is missing: ${saved}`)
   await packFolder(folder.path, target, /agena\/reserve\//)
 }
 
