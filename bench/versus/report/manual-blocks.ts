@@ -219,6 +219,9 @@ export function backlogBlocks(results: Results): Blocks {
     'backlogs, local': `${ofDisk('local', 'local disk')}\n\n${origin}`,
     'backlogs, slow': ofDisk('slow', 'disk with 1 ms of latency'),
     'beside a backlog': figures.table(['p99', 'with the catch-up', 'without'], beside),
+    'paced backlog': sideBySide(figures, 'p99', labelsOf('RocketMQ', 'backlog-paced'), SIDES, [
+      'p99Us',
+    ]),
     'backlog machine': `\`\`\`text\n${formatMachine(results.machine)}\n\`\`\``,
   }
 }
