@@ -93,6 +93,11 @@ export class DiskLimits {
   #isBandwidthEstimated = false
   #sum = new Sum()
 
+  /** Like {@link isFast}, but an expired sample still counts. */
+  get hasBandwidthToSpare(): boolean {
+    return this.isFast && this.#bytes.last >= FAST_BYTES_PER_MS
+  }
+
   /** Whether so much in flight tells the disk's limits, and not only its latency. */
   isBusy(inFlightCount: number, inFlightBytes: number): boolean {
     return inFlightCount >= IN_FLIGHT_COUNT_MIN || inFlightBytes >= IN_FLIGHT_BYTES_MIN / 2
@@ -165,7 +170,7 @@ export class DiskLimits {
     const bytesMax = clamp((bytes ?? 0) * DEEP_MS, IN_FLIGHT_BYTES_MAX, DEEP_BYTES_MAX)
     this.inFlightBytesMax = clamp(inFlightBytes, IN_FLIGHT_BYTES_MIN, bytesMax)
     this.isFast = bytes === undefined ? this.requestBytes === REQUEST_BYTES_MIN : !isSlow
-    const maySweep = this.isFast && this.#bytes.last >= FAST_BYTES_PER_MS && !this.#hasFailed
+    const maySweep = this.hasBandwidthToSpare && !this.#hasFailed
     this.sweepBytes = maySweep ? this.inFlightBytesMax / 2 : 0
   }
 }

@@ -124,7 +124,7 @@ export class LoadPipeline {
     const job = { extents, report: { id, isVerified }, announcedCount: 0, endedCount: 0 }
     const nowMs = performance.now()
     this.#limits.update(nowMs)
-    if (files[0]?.checks === 'regions' && !this.#limits.isFast) {
+    if (files[0]?.checks === 'regions' && !this.#limits.hasBandwidthToSpare) {
       return this.#onReport({ id, isVerified: false, isDeclined: true })
     }
     this.#dense.add(extents, nowMs)

@@ -122,6 +122,8 @@ export class Loader {
   }
 
   async #loadInPool(files: readonly FileRanges[], isWanted?: () => boolean): Promise<Outcome> {
+    // Its few threads are for the loads that a reader waits for.
+    if (files[0]?.checks === 'regions') return { isVerified: false, isDeclined: true }
     // The request on which the thread hangs may be a whole block.
     const reachBytes = this.#thread?.isStalled === true ? BLOCK_BYTES : 0
     const isWhole = await this.#pool.load(extentsOf(files), { reachBytes, isWanted })

@@ -183,3 +183,11 @@ it('declines regions on a slow disk, and loads the rest', () => {
   expect(announced).toEqual([KIB, KIB])
   expect(reports.map(({ isDeclined }) => isDeclined)).toEqual([true, undefined])
 })
+
+it('has no bandwidth to spare on a slow disk, also after a pause', () => {
+  const limits = new DiskLimits()
+  expect(limits.hasBandwidthToSpare).toBe(true)
+  limits.note([{ askedBytes: 12 * MIB, holeCount: 0 }], 100, 100)
+  limits.update(60_000)
+  expect(limits.hasBandwidthToSpare).toBe(false)
+})

@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import type { StoreError } from '../../../engine/base/errors.ts'
 import { KIB, MIB } from '../../../engine/base/units.ts'
+import { loadedPages } from '../../../engine/file/loaded-pages.ts'
 import { nodeFileSystem } from '../../../engine/file/node-file-system.ts'
 import { dropFromCache } from '../../../net/cli/bench/host/page-cache.ts'
 import { Loader } from '../../../workers/read/loader.ts'
@@ -51,6 +52,12 @@ it.each(COUNTS)('rejects the load of a missing file, and serves others: %s', asy
     { reason: { code: 'STORE_IO_FAILED', cause: { code: 'ENOENT' } } },
     { value: false },
   ])
+})
+
+it('declines regions in the pool, and does not count them as loaded', async () => {
+  const region = { path: 'never opened', ranges: [0, MIB], checks: 'regions' as const }
+  expect(await new Loader().load([region])).toBe(false)
+  expect(loadedPages.has(region.path, 0, 1)).toBe(false)
 })
 
 describe.skipIf(isPortableRun)('with mappings', () => {
