@@ -28,6 +28,9 @@ describeAgenaAlone('two shards under one command', () => {
   })
 
   test('serve the Java client from both', async () => {
+    // A producer keeps its route for 30 s, also one that it got before the second shard was in it.
+    await suite.admin('updateTopic', '-c', clusterName, '-t', 'Spread', '-r', '4', '-w', '4')
+    await expect.poll(() => routeOf('Spread')).toEqual(BOTH)
     const messages = numbered('spread', 16)
     const sent = await suite.produce('Spread', messages)
     expect(new Set(sent.map((row) => row.brokerName))).toEqual(new Set(BOTH))
