@@ -23,6 +23,8 @@ const RARE: BacklogLayout = {
   topicCount: 1,
 }
 const LONG = { ...RARE, name: 'Long', messageCount: 10 * RARE.messageCount }
+/** At half the speed of a fast disk, it still outlasts a round of live messages. */
+const LONGER = { ...RARE, name: 'Longer', messageCount: 2 * LONG.messageCount }
 const ALONE = { ...RARE, name: 'Alone', share: 1, messageCount: 256_000 }
 const TENTH = { ...RARE, name: 'Tenth', share: 0.1, messageCount: 32_000 }
 const SPARSE = { ...RARE, name: 'Sparse', share: 0.001, messageCount: 1536 }
@@ -67,9 +69,11 @@ const ROUND_COUNT = 128
 
 export const backlogRows: readonly Row[] = [
   ...(['local', 'slow'] as const).flatMap((disk) => [
-    ...VARIANTS.map(([id, title, use, own]) =>
-      backlogRow(`${disk}-${id}`, `${BACKLOG_DISKS[disk]}: ${title}`, { disk, ...use }, own),
-    ),
+    ...VARIANTS.map(([id, title, use, own]) => {
+      const layout = disk === 'local' && use.use === 'live' ? LONGER : use.layout
+      const work = { disk, ...use, layout }
+      return backlogRow(`${disk}-${id}`, `${BACKLOG_DISKS[disk]}: ${title}`, work, own)
+    }),
     ...(['async', 'sync'] as const).map((flush) =>
       backlogRow(
         `paced-${disk}-${flush}`,
