@@ -75,8 +75,9 @@ function queryOffset(parts: OffsetRouteParts, request: RemotingCommand): Remotin
  * when its consumers have to choose.
  *
  * A group that reads the topic starts at the oldest message, if that is unconsumed. In a light
- * queue, every group does. Consumers that want the end get the end of the time when their group
- * began: they may come to this queue much later.
+ * queue, every group does. Push consumers that want the end get the end of the time when their
+ * group began: they may come to this queue much later. Java's pull consumers name the end in their
+ * heartbeats wherever they start, so pull consumers have to choose.
  *
  * If a queue still has its first message on the disk, a group starts there. RocketMQ does so only
  * when that message is in memory, but on Java 17 it takes every message for being in memory
@@ -102,7 +103,10 @@ function startOf(
   const start = groupTopics.neededOffset(group, topic, queueId)
   const isNew = start !== OFFSET_UNKNOWN && start <= first
   if (isEmpty || isNew || hasFirstMessage(store, topic, queueId)) return Math.max(first, 0)
-  const wantsLast = clients.consumerGroup(group)?.consumeFromWhere === 'CONSUME_FROM_LAST_OFFSET'
+  const members = clients.consumerGroup(group)
+  const wantsLast =
+    members?.consumeType === 'CONSUME_PASSIVELY' &&
+    members.consumeFromWhere === 'CONSUME_FROM_LAST_OFFSET'
   return wantsLast && start !== OFFSET_UNKNOWN ? start : undefined
 }
 

@@ -5,6 +5,7 @@
  */
 import { describe, expect, test } from 'vitest'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
+import { ResponseCode } from '../../../../net/protocol/response-code.ts'
 import { until } from '../../../helpers/until.ts'
 import { PopBroker, Subscription } from '../pop/pop-broker.ts'
 import { commit, large, lossOf } from './losses.ts'
@@ -79,17 +80,27 @@ test.each([
   expect(await reader.progress()).toMatchObject({ lag })
 })
 
-test('a consumer that comes late to an old queue starts where its group began', async () => {
+/** A group commits in queue 0 when queue 1 has the offsets 10 to 12, and comes there later. */
+async function queryOldQueue(consumeType: string) {
   await using running = await PopBroker.start({ store })
   const reader = await running.subscribe(2)
   await reader.send(large(13), { queueId: 1 })
   await expire(running)
   await until(() => running.broker.store.minQueueOffset(reader.topic, 1) === 10)
-  const consumerDataSet = [{ groupName: reader.group }]
+  const consumerDataSet = [{ groupName: reader.group, consumeType }]
   await reader.demand(RequestCode.HEART_BEAT, {}, { clientID: 'one', consumerDataSet })
   await commit(reader, 0)
   await reader.send(['meanwhile'], { queueId: 1 })
   const fields = { consumerGroup: reader.group, topic: reader.topic, queueId: 1 }
-  const { extFields } = await reader.demand(RequestCode.QUERY_CONSUMER_OFFSET, fields)
+  return await running.ask(RequestCode.QUERY_CONSUMER_OFFSET, fields)
+}
+
+test('a consumer that comes late to an old queue starts where its group began', async () => {
+  const { extFields } = await queryOldQueue('CONSUME_PASSIVELY')
   expect(extFields.get('offset')).toBe('13')
+})
+
+test('a pull consumer chooses its start there, whatever its heartbeat says', async () => {
+  const { code } = await queryOldQueue('CONSUME_ACTIVELY')
+  expect(code).toBe(ResponseCode.QUERY_NOT_FOUND)
 })
