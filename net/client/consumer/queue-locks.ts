@@ -52,17 +52,12 @@ export class QueueLocks {
   /** The last request to each broker. The next one waits for it, so that renewals and unlocks
    *  stay in order. */
   readonly #lastRequests = new Map<string, Promise<unknown>>()
-  readonly #renewTask: PeriodicTask
+  /** By broker, so that the requests that wait for one delay no renewal at another. */
+  readonly #renewTasks = new Map<string, PeriodicTask>()
+  #isStopped = false
 
   constructor(options: QueueLocksOptions) {
-    const { instance, intervalMs } = options
     this.#options = options
-    this.#renewTask = new PeriodicTask({
-      name: 'renewal of queue locks',
-      intervalMs,
-      log: instance.log,
-      run: () => this.#renewAll(),
-    })
   }
 
   /** Whether no other member can have locked the queue. */
@@ -105,21 +100,33 @@ export class QueueLocks {
   doubt(brokerName: string): void {
     const doubted = [...this.#locks.values()].filter(({ queue }) => queue.brokerName === brokerName)
     for (const lock of doubted) lock.confirmedMs = Number.NEGATIVE_INFINITY
-    if (doubted.length > 0) this.#renewTask.trigger()
+    if (doubted.length > 0) this.#renewTasks.get(brokerName)?.trigger()
   }
 
   async stop(): Promise<void> {
-    await this.#renewTask.stop()
+    this.#isStopped = true
+    await Promise.all([...this.#renewTasks.values()].map((task) => task.stop()))
   }
 
-  /** Renews all locks and returns the milliseconds until the next time. */
-  async #renewAll(): Promise<number> {
-    const queues = [...this.#locks.values()].map(({ queue }) => queue)
-    const renewals = [...byBroker(queues)].map(([brokerName, ofBroker]) =>
-      this.#inTurn(brokerName, () => this.#tryRenew(brokerName, ofBroker)),
-    )
-    const isDone = (await Promise.all(renewals)).every((isRenewed) => isRenewed)
+  #startRenewals(brokerName: string): void {
+    if (this.#isStopped || this.#renewTasks.has(brokerName)) return
+    const { instance, intervalMs } = this.#options
+    const task = new PeriodicTask({
+      name: 'renewal of queue locks',
+      intervalMs,
+      log: instance.log,
+      run: () => this.#renewAt(brokerName),
+    })
+    this.#renewTasks.set(brokerName, task)
+  }
+
+  /** Renews the locks of a broker and returns the milliseconds until the next time. */
+  async #renewAt(brokerName: string): Promise<number> {
     const { intervalMs } = this.#options
+    const all = [...this.#locks.values()].map(({ queue }) => queue)
+    const queues = all.filter((queue) => queue.brokerName === brokerName)
+    if (queues.length === 0) return intervalMs
+    const isDone = await this.#inTurn(brokerName, () => this.#tryRenew(brokerName, queues))
     return isDone ? intervalMs : Math.min(RENEW_RETRY_MS, intervalMs)
   }
 
@@ -132,6 +139,7 @@ export class QueueLocks {
       const { granted, sentMs } = await this.#askFor(brokerName, queues)
       const held = queues.filter((queue) => granted.has(queueKey(queue)))
       for (const queue of held) this.#locks.set(queueKey(queue), lockOf(queue, sentMs))
+      this.#startRenewals(brokerName)
       return held
     } catch (error) {
       this.#warn(`no locks from ${brokerName}`, error)

@@ -1,0 +1,36 @@
+/** Goal: a consumer keeps its locks at one broker, whatever another broker does. */
+import { expect, test } from 'vitest'
+import { deferred } from '../../../../engine/base/deferred.ts'
+import { QueueLocks } from '../../../../net/client/consumer/queue-locks.ts'
+import type { ClientInstance } from '../../../../net/client/instance/client-instance.ts'
+import { decodeBody, encodeBody } from '../../../../net/protocol/json-shape.ts'
+import { LockBatchRequestBody, LockBatchResponseBody } from '../../../../net/protocol/lock.ts'
+import type { RemotingCommand } from '../../../../net/remoting/remoting-command.ts'
+
+test('locks are renewed while the requests to another broker wait', async () => {
+  const resumed = deferred<void>()
+  const asked: string[] = []
+  const countAt = (address: string) => asked.filter((one) => one === address).length
+  const invokeChecked = async (address: string, { body }: RemotingCommand) => {
+    asked.push(address)
+    if (address === 'b' && countAt('b') > 1) await resumed.promise
+    const lockOKMQSet = decodeBody(LockBatchRequestBody, body).mqSet
+    return { body: encodeBody(LockBatchResponseBody, { lockOKMQSet }) }
+  }
+  const instance = {
+    clientId: 'member',
+    routes: { masterAddress: (brokerName: string) => brokerName },
+    brokers: { invokeChecked },
+  } as unknown as ClientInstance
+  const events = { onLost: () => undefined, onRegained: () => undefined }
+  const locks = new QueueLocks({ instance, group: 'G', intervalMs: 1, ...events })
+  try {
+    await locks.lock(['a', 'b'].map((brokerName) => ({ topic: 'T', brokerName, queueId: 0 })))
+    await expect.poll(() => countAt('b')).toBe(2)
+    const before = countAt('a')
+    await expect.poll(() => countAt('a')).toBeGreaterThan(before + 1)
+  } finally {
+    resumed.resolve()
+    await locks.stop()
+  }
+})
