@@ -284,9 +284,12 @@ function shownFieldsOf(message: KeyedMessage): KeyedMessage {
   return { ...message, keys: message.keys, tags: message.tags }
 }
 
-/** JSON has no form for a `Map`. */
+/** JSON has no form for a `Map`, so a program may have replaced it already. */
 function jsonOf(message: KeyedMessage): object {
-  return { ...shownFieldsOf(message), properties: Object.fromEntries(message.properties) }
+  const fields = shownFieldsOf(message)
+  const { properties } = fields
+  if (!(properties instanceof Map)) return fields
+  return { ...fields, properties: Object.fromEntries(properties) }
 }
 
 function keysIn(properties: ReadonlyMap<string, string>): string[] {

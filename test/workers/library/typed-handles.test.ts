@@ -99,6 +99,16 @@ test('one key may be a text, and the results of a query have their keys and tag'
   await expect(store.append({ topic: 'T', body: '', keys: 'a b' })).rejects.toThrow('has a space')
 })
 
+test("the JSON of a query's result has the properties that a program has given it", async () => {
+  using folder = temporaryFolder('typed')
+  await using store = await openStore(folder.path, OPTIONS)
+  await store.append({ topic: 'T', body: '1', keys: 'k' })
+  for (const properties of [{ KEYS: 'k' }, [['KEYS', 'k']], undefined]) {
+    const edited = Object.assign((await store.query('T', 'k'))[0]!, { properties })
+    expect(JSON.parse(JSON.stringify(edited)).properties).toEqual(properties)
+  }
+})
+
 test("a query's result is appended again as it was edited", async () => {
   using folder = temporaryFolder('typed')
   await using store = await openStore(folder.path, OPTIONS)
