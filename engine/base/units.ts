@@ -33,7 +33,8 @@ export function alignUp(value: number, unit: number): number {
   return rest === 0 ? value : value + unit - rest
 }
 
-/** Largest multiple of `unit` that is not above `value`. */
+/** Largest multiple of `unit` that is not above `value`, which is not negative. */
 export function alignDown(value: number, unit: number): number {
-  return value - (value % unit)
+  // The operator % is slow for doubles, such as addresses and the positions from another thread.
+  return Math.trunc(value / unit) * unit
 }

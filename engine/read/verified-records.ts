@@ -92,13 +92,13 @@ function blockOf(physicalOffset: number): number {
   return Math.floor(physicalOffset / BLOCK_BYTES)
 }
 
-/** The operator % is slow for offsets beyond 2 GiB. */
+/** The mask sees the low 32 bits of an offset. The operator % is slow beyond 2 GiB. */
 function cellOf(physicalOffset: number): number {
-  return Math.floor((physicalOffset - blockOf(physicalOffset) * BLOCK_BYTES) / CELL_BYTES)
+  return ((physicalOffset & (BLOCK_BYTES - 1)) / CELL_BYTES) | 0
 }
 
 function byteOf(cell: number): number {
-  return Math.floor(cell / CELLS_PER_BYTE)
+  return (cell / CELLS_PER_BYTE) | 0
 }
 
 function bitOf(cell: number): number {

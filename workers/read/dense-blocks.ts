@@ -44,8 +44,8 @@ class Block {
 
   /** Groups that read the same records count once. */
   add({ position, lengthBytes }: Extent): void {
-    const page = Math.floor((position % BLOCK_BYTES) / PAGE_BYTES)
-    const word = Math.floor(page / PAGES_PER_WORD)
+    const page = ((position - alignDown(position, BLOCK_BYTES)) / PAGE_BYTES) | 0
+    const word = (page / PAGES_PER_WORD) | 0
     const bit = 1 << (page % PAGES_PER_WORD)
     if ((this.pages[word]! & bit) !== 0) return
     this.pages[word]! |= bit
