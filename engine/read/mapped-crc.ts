@@ -12,7 +12,7 @@ import { bodyCrcOf } from '../simd/crc.ts'
 
 /** A shorter body is not worth the copy. */
 const COPIED_BYTES_MIN = 640
-const COPIED_BYTES_MAX = 64 * KIB
+export const COPIED_BYTES_MAX = 64 * KIB
 let copy: ChecksumBuffer | undefined
 
 /** Like {@link bodyCrcOf}. */
@@ -21,9 +21,16 @@ export function mappedBodyCrc(buffer: Buffer, start: number, end: number): numbe
   if (lengthBytes < COPIED_BYTES_MIN || lengthBytes > COPIED_BYTES_MAX) {
     return bodyCrcOf(buffer, start, end)
   }
+  return copyOfMapped(buffer, start, end).bodyCrc(0, lengthBytes)
+}
+
+/** Has up to {@link COPIED_BYTES_MAX} of a buffer at its start, until the next call in this file. */
+export function copyOfMapped(buffer: Buffer, start: number, end: number): ChecksumBuffer {
+  const lengthBytes = end - start
   assert(start >= 0 && end <= buffer.length, 'a part of the buffer')
+  assert(lengthBytes >= 0 && lengthBytes <= COPIED_BYTES_MAX, 'room for the copy')
   copy ??= new ChecksumBuffer(COPIED_BYTES_MAX)
   if (fileAccess() === 'portable') copy.copyFrom(buffer, start, end, 0)
   else libc().memcpy(sentAddress(copy.bytes), sentAddress(buffer) + start, lengthBytes)
-  return copy.bodyCrc(0, lengthBytes)
+  return copy
 }

@@ -30,7 +30,8 @@ import { isRuledOut, type MessageFilter } from './message-filter.ts'
 import type { QueueRecords, ReadStatus } from './queue-records.ts'
 import { type Load, type ReadWindows, RecordList } from './read-windows.ts'
 import { RecentUnits } from './recent-units.ts'
-import { flawOf, isRecordOf, prefetchRecord } from './record-check.ts'
+import { flawOf, isRecordOf } from './record-check.ts'
+import { RecordRun } from './record-run.ts'
 import { fitsLog, RecordsAhead } from './records-ahead.ts'
 import type { ResidentLog } from './resident-log.ts'
 import type { SharedWindow } from './shared-window.ts'
@@ -107,6 +108,7 @@ export class ResidentReader {
   readonly #built: BuiltUnits
   readonly #recent: RecentUnits
   readonly #batches: BatchUnits
+  readonly #run = new RecordRun(UNITS_MAX)
   readonly #listed = new ListedUnits()
   readonly #windows: ReadWindows | undefined
   readonly #shared: SharedWindow | undefined
@@ -321,7 +323,7 @@ export class ResidentReader {
         nextOffset = this.#queueOffset
         break
       }
-      if (!isPlain || !missing.isEmpty) continue
+      if (!isPlain || queue === undefined || !missing.isEmpty) continue
       const count = this.#takeRun(queue, index + 1, request, result)
       index += count
       nextOffset += count
@@ -411,45 +413,28 @@ export class ResidentReader {
    * are within the anchor's reach and the limits. Anything else is left to {@link #take}.
    * @returns their number
    */
-  #takeRun(queue: FiledQueue, first: number, request: GetRequest, result: QueueRecords): number {
+  #takeRun(queue: ReadableQueue, first: number, request: GetRequest, result: QueueRecords): number {
     const anchor = this.#anchor
     if (anchor === undefined) return 0
-    const end = this.#prefetchRun(anchor, first, request, result)
-    let index = first
-    for (; index < end; index += 1) {
-      const span = spanBeside(
-        anchor,
-        this.#built.physicalOffset(index),
-        this.#built.recordBytes(index),
-      )
-      if (span.physicalOffset < this.#trustedOffset) {
-        this.#queueOffset = request.queueOffset + index
-        if (this.#flawOf(queue, span) !== undefined) break
-      }
+    const run = this.#run
+    const { countMax, bytesMax } = this.#bounds
+    const roomCount = Math.min(request.messageCountMax, countMax) - result.messageCount
+    run.gather(this.#built, first, anchor, {
+      reachOffset: this.#reachOffset,
+      countMax: Math.min(this.#unitCount - first, roomCount),
+      bytesMax: Math.min(request.bytesMax ?? bytesMax, bytesMax) - result.totalBytes,
+    })
+    const checkedCount = run.countBefore(this.#trustedOffset)
+    if (checkedCount > 0) run.compare(anchor, checkedCount, queue, request.queueOffset + first)
+    let count = 0
+    for (; count < run.count; count += 1) {
+      const span = spanBeside(anchor, run.physicalOffsets[count]!, run.lengths[count]!)
+      if (count < checkedCount && this.#flawIn(span) !== undefined) break
       result.totalBytes += span.lengthBytes
       append(result.spans, span)
     }
-    result.messageCount += index - first
-    return index - first
-  }
-
-  /** Prefetches the records of a run that need a check. @returns the index after its last unit */
-  #prefetchRun(anchor: LogSpan, first: number, request: GetRequest, result: QueueRecords): number {
-    const countMax = Math.min(request.messageCountMax, this.#bounds.countMax)
-    const bytesMax = Math.min(request.bytesMax ?? this.#bounds.bytesMax, this.#bounds.bytesMax)
-    const end = Math.min(this.#unitCount, first + countMax - result.messageCount)
-    const { bytes } = anchor.memory
-    let { totalBytes } = result
-    for (let index = first; index < end; index += 1) {
-      const physicalOffset = this.#built.physicalOffset(index)
-      const lengthBytes = this.#built.recordBytes(index)
-      totalBytes += lengthBytes
-      if (totalBytes > bytesMax || !this.#isInReach(anchor, physicalOffset, lengthBytes))
-        return index
-      if (physicalOffset >= this.#trustedOffset) continue
-      prefetchRecord(bytes, anchor.start + physicalOffset - anchor.physicalOffset, lengthBytes)
-    }
-    return Math.max(first, end)
+    result.messageCount += count
+    return count
   }
 
   /** A record within the anchor's reach needs no look-up: most records of a read are. */
@@ -510,13 +495,18 @@ export class ResidentReader {
 
   /** A checksum is verified once for all consumers, but every read compares record and unit. */
   #flawOf(queue: FiledQueue, span: LogSpan): string | undefined {
-    const { verified } = this.#source
-    if (!this.#isVerified && verified?.has(span.physicalOffset, this.#nowMs) !== true) {
-      const flaw = flawOf(span)
-      if (flaw !== undefined) return flaw
-      verified?.add(span.physicalOffset, this.#nowMs)
-    }
+    const flaw = this.#flawIn(span)
+    if (flaw !== undefined) return flaw
     return isRecordOf(span, queue, this.#queueOffset) ? undefined : 'there is a different record'
+  }
+
+  #flawIn(span: LogSpan): string | undefined {
+    const { verified } = this.#source
+    if (this.#isVerified || verified?.has(span.physicalOffset, this.#nowMs) === true)
+      return undefined
+    const flaw = flawOf(span)
+    if (flaw === undefined) verified?.add(span.physicalOffset, this.#nowMs)
+    return flaw
   }
 
   /**

@@ -5,6 +5,7 @@
  *     short loads ─┬─ in turns ─▶ announced, in order ─▶ wait, map, verify ─▶ one report per load
  *     long loads ──┘
  */
+import { cachedViewOf } from '../../engine/base/data-view.ts'
 import { describeError, systemErrorCode } from '../../engine/base/errors.ts'
 import { performance } from '../../engine/base/real-timers.ts'
 import { KIB } from '../../engine/base/units.ts'
@@ -305,9 +306,10 @@ function fail({ report }: Job, { file: { path }, position }: Extent, error: unkn
 function areIntact({ file, rangesEnd }: Extent, before: Extent | undefined): boolean {
   const { ranges } = file
   const memory = { bytes: file.mapped! }
+  const log = cachedViewOf(memory.bytes)
   const first = before?.file === file ? before.rangesEnd : 0
   for (let index = first; index < rangesEnd; index += 2) {
-    prefetchRecord(memory.bytes, ranges[index]!, ranges[index + 1]!)
+    prefetchRecord(log, ranges[index]!, ranges[index + 1]!)
   }
   for (let index = first; index < rangesEnd; index += 2) {
     const range = { memory, start: ranges[index]!, lengthBytes: ranges[index + 1]! }
