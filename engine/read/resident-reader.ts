@@ -171,6 +171,8 @@ export class ResidentReader {
     if (!begin(result, request.queueOffset, Math.max(minOffset, hiddenCount), maxOffset)) return
     const units = this.#findUnits(queue, tail, request, missing)
     if (this.#unitCount <= 0) return
+    const regions = units === this.#built ? this.#awaitedRegions(queue, request) : undefined
+    if (regions !== undefined) return missing.addPending(regions)
     this.#collect(queue, units, request, result, missing)
     if (this.#load !== undefined) this.#readAhead(this.#load, queue, request)
   }
@@ -281,6 +283,13 @@ export class ResidentReader {
     this.#unitCount = this.#built.read(queue, queueOffset, wanted)
     if (this.#unitCount < 0) missing.files.push(this.#built.range(queue, queueOffset, wanted))
     return this.#built
+  }
+
+  /** For a read of built units. A filter may want none of their records. */
+  #awaitedRegions(queue: ReadableQueue, { filter }: GetRequest): Promise<unknown> | undefined {
+    if (filter !== undefined) return undefined
+    const last = Math.min(this.#unitCount, AWAITED_COUNT_MAX) - 1
+    return this.#shared?.awaitedAt(queue, this.#built.physicalOffset(last))
   }
 
   #collect(

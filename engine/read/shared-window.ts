@@ -6,7 +6,8 @@
  *                 └─ behind ─┘└─ a read ─┘└─ ahead ──┘
  *
  * - A wide read spans regions, as with hundreds of queues, whose own windows would have no room. If
- *   such reads have made its beginning dense, as much is loaded after it as it spans.
+ *   such reads have made its beginning dense, the span of its queue's next read is loaded, and for
+ *   a fast reader that of one more. Nothing is loaded for the reads that a backlog no longer has.
  * - A narrow read has a window of its own, which guesses nothing. This one saves only CPU time, so
  *   it takes over after a run of full regions that were read faster than a usual volume allows.
  *
@@ -15,6 +16,7 @@
 import { usableMemory } from '../base/host.ts'
 import { performance } from '../base/real-timers.ts'
 import { KIB, MIB } from '../base/units.ts'
+import { within } from '../base/within.ts'
 import type { ReadableQueue } from '../queue/readable-queue.ts'
 import type { QueueRecords } from './queue-records.ts'
 import { RESIDENT_MS } from './read-windows.ts'
@@ -26,9 +28,13 @@ export const REGION_BYTES = 4 * MIB
 export const REGION_LOAD_BYTES = REGION_BYTES + 2 * MARGIN_BYTES
 /** A wider read gets nothing: what is loaded for it might be evicted before it is used. */
 const SPAN_BYTES_MAX = Math.min(256 * MIB, usableMemory() / 16)
+/** Regions of one load. They are reported together. */
+const LOAD_COUNT_MAX = 4
 /** So at most half of what is loaded is not wanted. */
 const DENSE_BYTES = REGION_BYTES / 2
 const FULL_BYTES = (REGION_BYTES * 7) / 8
+/** Reads at this interval would often wait if only one span were loaded ahead. */
+const FAST_READ_MS = RESIDENT_MS / 4
 /** For narrow reads: such a run, at 200 MB/s or more, and the regions that are loaded after it. */
 const RUN_COUNT = 8
 const RUN_MS = Math.min(170, CACHED_MS)
@@ -42,9 +48,10 @@ const AGE_MS_MAX = 5_000
 /**
  * Brings {@link REGION_LOAD_BYTES} from each offset into memory, unless they are there or the disk
  * is slow. It never rejects: the next read of a missing record reports why.
- * @returns the offsets of those that are now mapped, and intact between their margins
+ * @returns the offsets of those that are now mapped, and intact between their margins; undefined
+ *   if none needs a load
  */
-export type LoadRegions = (offsets: readonly number[]) => Promise<readonly number[]>
+export type LoadRegions = (offsets: readonly number[]) => Promise<readonly number[]> | undefined
 
 class Region {
   /** What each kind of read has wanted, as if the records of a read were spread evenly. */
@@ -52,7 +59,8 @@ class Region {
   narrowBytes = 0
   narrowMs = 0
   isRequested = false
-  hasEnded = false
+  /** Until its load has ended, or has taken so long that its result would be out of date. */
+  pending: Promise<unknown> | undefined
   /** Until then, its records are known to be intact and in memory. */
   residentUntilMs = 0
 }
@@ -62,6 +70,9 @@ interface Read {
   readonly start: number
   readonly end: number
   readonly totalBytes: number
+  /** How many such reads its queue has left. */
+  readonly restCount: number
+  readonly atMs: number
 }
 
 export class SharedWindow {
@@ -70,6 +81,7 @@ export class SharedWindow {
   #regions = new Map<number, Region>()
   /** The foremost of each queue, so that further groups do not count. */
   readonly #lastReads = new Map<ReadableQueue, Read>()
+  #pendingCount = 0
   #beganMs = 0
   #usedMs = 0
 
@@ -79,7 +91,7 @@ export class SharedWindow {
 
   /** @param recentOffset the log from here on is in memory */
   note(queue: ReadableQueue, records: QueueRecords, recentOffset: number): void {
-    const { spans, totalBytes, messageCount } = records
+    const { spans, totalBytes, messageCount, maxOffset, nextBeginOffset } = records
     if (messageCount < 2) return
     const start = spans[0]!.physicalOffset
     const end = spans.at(-1)!.physicalOffset + spans.at(-1)!.lengthBytes
@@ -91,17 +103,30 @@ export class SharedWindow {
     this.#expire(nowMs)
     const before = this.#lastReads.get(queue)
     if (before !== undefined && start < before.end) return
-    const read = { start, end, totalBytes }
+    const restCount = (maxOffset - nextBeginOffset) / messageCount
+    const read = { start, end, totalBytes, restCount, atMs: nowMs }
     this.#lastReads.set(queue, read)
-    if (isWide) this.#noteWide(read, before ?? read)
-    else this.#noteNarrow(read, nowMs)
+    if (isWide) this.#noteWide(read, before)
+    else this.#noteNarrow(read)
   }
 
   /** Whether the log at an offset was verified a moment ago, or is on its way. */
   covers(physicalOffset: number, nowMs: number): boolean {
     if (nowMs - this.#usedMs >= PAUSE_MS) return false
     const region = this.#regions.get(regionOf(physicalOffset))
-    return region?.isRequested === true && (!region.hasEnded || nowMs < region.residentUntilMs)
+    return region !== undefined && (region.pending !== undefined || nowMs < region.residentUntilMs)
+  }
+
+  /**
+   * The load that a read should wait for, if the last one of its queue was wide. Otherwise both
+   * would verify its records, and the read would take CPU time from a loader that is late already.
+   * @param physicalOffset of its last record
+   */
+  awaitedAt(queue: ReadableQueue, physicalOffset: number): Promise<unknown> | undefined {
+    if (this.#pendingCount === 0) return undefined
+    const before = this.#lastReads.get(queue)
+    if (before === undefined || before.end - before.start < REGION_BYTES) return undefined
+    return this.#regions.get(regionOf(physicalOffset - MARGIN_BYTES))?.pending
   }
 
   /** How far the records from an offset on are intact and in memory. At most that offset if not. */
@@ -118,25 +143,29 @@ export class SharedWindow {
     this.#lastReads.clear()
   }
 
-  #noteWide({ start, end, totalBytes }: Read, before: Read): void {
+  #noteWide({ start, end, totalBytes, restCount, atMs }: Read, before: Read | undefined): void {
     const [first, last] = [regionOf(start), regionOf(end)]
     const bytes = (totalBytes * REGION_BYTES) / (end - start)
     for (let number = first; number < last; number += 1) this.#regionAt(number).wideBytes += bytes
-    if (!this.#isDense(first) && !this.#isDense(first - 1)) return
+    // The last region of a read gets its share from the next one.
+    const passed = regionOf(before?.end ?? start) - 1
+    if (restCount === 0 || !(this.#isDense(first) || this.#isDense(passed))) return
     // One long span may only be the gap between two bursts.
-    const aheadBytes = Math.min(end - start, before.end - before.start)
+    const spanBytes = Math.min(end - start, before ? before.end - before.start : SPAN_BYTES_MAX)
+    const isFast = before !== undefined && atMs - before.atMs < FAST_READ_MS
+    const aheadBytes = Math.min(spanBytes * Math.min(isFast ? 2 : 1, restCount), SPAN_BYTES_MAX)
     this.#request(last, regionOf(end + aheadBytes) + 1)
   }
 
-  #noteNarrow({ start, end, totalBytes }: Read, nowMs: number): void {
+  #noteNarrow({ start, end, totalBytes, atMs }: Read): void {
     const [first, last] = [regionOf(start), regionOf(end)]
     const share = first === last ? 1 : (last * REGION_BYTES - start) / (end - start)
     const region = this.#regionAt(first)
     region.narrowBytes += share * totalBytes
-    region.narrowMs = nowMs
+    region.narrowMs = atMs
     if (last > first) this.#regionAt(last).narrowBytes += (1 - share) * totalBytes
     // Other queues may still be in the region before this one.
-    if (this.#endsRun(first - 2, nowMs)) this.#request(last + 1, last + AHEAD_COUNT)
+    if (this.#endsRun(first - 2, atMs)) this.#request(last + 1, last + AHEAD_COUNT)
   }
 
   #isDense(number: number): boolean {
@@ -159,16 +188,24 @@ export class SharedWindow {
       if (!region.isRequested) offsets.push(number * REGION_BYTES)
       region.isRequested = true
     }
-    if (offsets.length > 0) void this.#loadInto(this.#regions, offsets)
+    for (let at = 0; at < offsets.length; at += LOAD_COUNT_MAX) {
+      this.#start(offsets.slice(at, at + LOAD_COUNT_MAX))
+    }
   }
 
-  /** The trust counts from the start, because many regions may take seconds. */
-  async #loadInto(regions: Map<number, Region>, offsets: readonly number[]): Promise<void> {
+  #start(offsets: readonly number[]): void {
+    // The trust counts from the start, because many regions may take seconds.
     const untilMs = performance.now() + RESIDENT_MS
-    for (const offset of await this.#load(offsets)) {
-      regions.get(regionOf(offset))!.residentUntilMs = untilMs
-    }
-    for (const offset of offsets) regions.get(regionOf(offset))!.hasEnded = true
+    const load = this.#load(offsets)
+    if (load === undefined) return
+    const regions = offsets.map((offset) => this.#regionAt(regionOf(offset)))
+    const pending = within(RESIDENT_MS, load).then((verified = []) => {
+      for (const offset of verified) regions[offsets.indexOf(offset)]!.residentUntilMs = untilMs
+      for (const region of regions) region.pending = undefined
+      this.#pendingCount -= 1
+    })
+    for (const region of regions) region.pending = pending
+    this.#pendingCount += 1
   }
 
   #regionAt(number: number): Region {

@@ -105,6 +105,8 @@ export class LoadPipeline {
   readonly #dense = new DenseBlocks(this.#limits)
   readonly #short: Job[] = []
   readonly #long: Job[] = []
+  /** Loads of regions are wanted in their order, so only the first of them takes turns. */
+  readonly #regions: Job[] = []
   readonly #inFlight: Request[] = []
   /** A file is open only while it has requests in flight, so none outlives its deletion. */
   readonly #files = new Map<string, Request['open']>()
@@ -130,6 +132,7 @@ export class LoadPipeline {
     }
     this.#dense.add(extents, nowMs)
     if (extents.length === 0) this.#onReport(job.report)
+    else if (files[0]!.checks === 'regions') this.#addRegions(job)
     else if (extents.length <= SHORT_COUNT_MAX) this.#short.push(job)
     else this.#long.push(job)
   }
@@ -163,8 +166,18 @@ export class LoadPipeline {
       if (!isLast && turn.count < TURN_COUNT && turn.bytes < TURN_BYTES) continue
       this.#turn = undefined
       if (!isLast) this.#long.push(job)
+      else if (job === this.#regions[0]) this.#endRegions()
     }
     this.#announce()
+  }
+
+  #addRegions(job: Job): void {
+    if (this.#regions.push(job) === 1) this.#long.push(job)
+  }
+
+  #endRegions(): void {
+    this.#regions.shift()
+    if (this.#regions.length > 0) this.#long.push(this.#regions[0]!)
   }
 
   #announce(): void {

@@ -143,7 +143,7 @@ export class StoreReader {
     this.#waiting = new WaitingReads((missing) => this.#load(missing), this.retryPolicy)
     this.#source = localSource(store, this.#loadFiles)
     if (canMap(store.files))
-      this.#shared = new SharedWindow((offsets) => this.#track(this.#loadRegions(offsets)))
+      this.#shared = new SharedWindow((offsets) => this.#loadRegions(offsets))
     this.#resident = this.#createResident()
   }
 
@@ -449,9 +449,12 @@ export class StoreReader {
   }
 
   /** See `LoadRegions`. It begins at once, since one tick may serve all queues of a catch-up. */
-  async #loadRegions(offsets: readonly number[]): Promise<number[]> {
+  #loadRegions(offsets: readonly number[]): Promise<number[]> | undefined {
     const cold = this.#coldRanges(offsets, REGION_LOAD_BYTES)
-    if (cold.length === 0) return []
+    return cold.length === 0 ? undefined : this.#track(this.#verifyRegions(cold))
+  }
+
+  async #verifyRegions(cold: readonly LogRange[]): Promise<number[]> {
     const ranges = cold.flatMap(({ physicalOffset, lengthBytes }) => [physicalOffset, lengthBytes])
     const [load] = await Promise.allSettled([loadRecords(this.#source, ranges, 'regions')])
     if (load.status === 'rejected' || !load.value) return []

@@ -21,13 +21,18 @@ function catchUp({
   regionMs = 0,
   corrupt = -1,
   burstBytes = Number.POSITIVE_INFINITY,
+  backlogEnd = Number.POSITIVE_INFINITY,
+  hanging = -1,
+  resident = -1,
 }: Record<string, number>) {
   const now = vi.spyOn(performance, 'now')
   onTestFinished(() => now.mockRestore())
   const loaded: number[] = []
-  const window = new SharedWindow(async (offsets) => {
+  const window = new SharedWindow((offsets) => {
+    if (offsets.includes(resident * REGION_BYTES)) return undefined
+    if (offsets.includes(hanging * REGION_BYTES)) return new Promise(() => undefined)
     loaded.push(...offsets.map((offset) => offset / REGION_BYTES))
-    return offsets.filter((offset) => offset !== corrupt * REGION_BYTES)
+    return Promise.resolve(offsets.filter((offset) => offset !== corrupt * REGION_BYTES))
   })
   const queues = Array.from({ length: readCount }, () => ({}) as never)
   const stride = queueCount * lengthBytes
@@ -38,22 +43,30 @@ function catchUp({
         const own = start + index * lengthBytes + at * stride
         return { physicalOffset: own + Math.floor(own / burstBytes) * GAP_BYTES, lengthBytes }
       })
-      const read = { spans, messageCount: PULL_COUNT, totalBytes: PULL_COUNT * lengthBytes }
+      const read = {
+        spans,
+        messageCount: PULL_COUNT,
+        totalBytes: PULL_COUNT * lengthBytes,
+        nextBeginOffset: start / stride + PULL_COUNT,
+        maxOffset: (backlogEnd * REGION_BYTES) / stride,
+      }
       for (let group = 0; group < groupCount; group += 1) {
         window.note(queue, read as never, Number.POSITIVE_INFINITY)
       }
     }
   }
-  return { window, loaded }
+  return { window, loaded, queue: queues[0]! }
 }
 
 it.each([
-  [1, 2],
-  [4, 2],
-  [64, 2],
-  [1024, 8],
-])('loads each region once, ahead of %i queues that want all', (queueCount, aheadCount) => {
-  const { loaded } = catchUp({ queueCount })
+  ['one queue', { queueCount: 1 }, 2],
+  ['a few queues', { queueCount: 4 }, 2],
+  ['more queues', { queueCount: 64 }, 2],
+  ['many slow queues', { queueCount: 1024, regionMs: 40 }, 8],
+  ['many fast queues', { queueCount: 1024 }, 16],
+  ['many queues whose backlogs end', { queueCount: 1024, backlogEnd: END }, 0],
+])('loads each region once, ahead of %s that want all', (_, load, aheadCount) => {
+  const { loaded } = catchUp(load)
   expect(loaded[0]).toBeLessThanOrEqual(12)
   expect(loaded).toEqual(loaded.map((_, index) => loaded[0]! + index))
   expect(loaded.at(-1)).toBe(END + aheadCount)
@@ -88,6 +101,29 @@ it('vouches only for verified regions, and only for a moment', async () => {
   const edges = [startOf(20) - 1, startOf(20), startOf(21) - 1, startOf(21)]
   expect(edges.map((offset) => vouches(offset))).toEqual([true, false, false, true])
   expect(vouches(startOf(15), RESIDENT_MS)).toBe(false)
+})
+
+it('lets only the reads of a wide catch-up wait, and only for a load in progress', async () => {
+  const inRegion = (number: number) => number * REGION_BYTES + MARGIN_BYTES
+  const { window, queue } = catchUp({ queueCount: 1024, resident: 20 })
+  expect(window.awaitedAt(queue, inRegion(20))).toBeUndefined()
+  expect(window.awaitedAt({} as never, inRegion(30))).toBeUndefined()
+  const narrow = catchUp({})
+  expect(narrow.window.awaitedAt(narrow.queue, inRegion(30))).toBeUndefined()
+  const awaited = window.awaitedAt(queue, inRegion(30))
+  expect(awaited).toBeInstanceOf(Promise)
+  await awaited
+  expect(window.awaitedAt(queue, inRegion(30))).toBeUndefined()
+  expect(window.verifiedEnd(inRegion(30), 0)).toBeGreaterThan(inRegion(30))
+})
+
+it('gives up a load that hangs, so that its readers load their own records', async () => {
+  const offset = 30 * REGION_BYTES + MARGIN_BYTES
+  const { window, queue } = catchUp({ queueCount: 1024, hanging: 30 })
+  expect(window.covers(offset, 0)).toBe(true)
+  await window.awaitedAt(queue, offset)
+  expect([window.awaitedAt(queue, offset), window.covers(offset, 0)]).toEqual([undefined, false])
+  expect(window.verifiedEnd(offset, 0)).toBeLessThanOrEqual(offset)
 })
 
 it('ignores the loads that began before the log was cut', async () => {

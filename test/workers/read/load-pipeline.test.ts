@@ -173,6 +173,14 @@ it.each([
   expect(blocks.take(extents[500]!, 2) !== undefined).toBe(row.isTaken)
 })
 
+it('loads regions in their order, and lets a pull pass them', () => {
+  const regions = [16, 4, 4].map((count, at) => {
+    return { path: 'log', ranges: [at * 16 * MIB, count * MIB], checks: 'regions' as const }
+  })
+  const { reports } = run([...regions, spread(32, MIB, 0, 'other')])
+  expect(reports.map(({ id }) => id)).toEqual([3, 0, 1, 2])
+})
+
 it('declines regions on a slow disk, and loads the rest', () => {
   using update = vi.spyOn(DiskLimits.prototype, 'update')
   update.mockImplementation(function (this: DiskLimits) {

@@ -1,0 +1,110 @@
+/** Hundreds of queues that want all of the log: its records are verified once, and all of them. */
+import { setImmediate as nextTick } from 'node:timers/promises'
+import { expect, it, onTestFinished, vi } from 'vitest'
+import { StoreError } from '../../../engine/base/errors.ts'
+import { silentLogger } from '../../../engine/base/logger.ts'
+import { KIB, MIB, PAGE_BYTES } from '../../../engine/base/units.ts'
+import { QUEUE_OFFSET_AT } from '../../../engine/format/record-format.ts'
+import { RESIDENT_MS } from '../../../engine/read/read-windows.ts'
+import { LoadPipeline, type LoadReport } from '../../../workers/read/load-pipeline.ts'
+import type { FileRanges } from '../../../workers/read/load-plan.ts'
+import { StoreReader } from '../../../workers/read/store-reader.ts'
+import { MemoryDisk } from '../../helpers/memory-disk/memory-disk.ts'
+import { SteppedStore } from '../../helpers/stepped-store.ts'
+
+const OPTIONS = {
+  segmentBytes: 64 * MIB,
+  messageBytesMax: MIB,
+  consumeQueueFileBytes: 20 * 1000,
+  indexSlotCount: 16,
+  indexEntryCount: 1000,
+}
+const QUEUE_COUNT = 100
+const MESSAGE_COUNT = 6 * 32
+/** The first two reads of each queue end before it. */
+const STEADY_OFFSET = 24 * MIB
+
+const stepped = new SteppedStore(new MemoryDisk(), '/store', OPTIONS)
+const offsets = Array.from({ length: QUEUE_COUNT * MESSAGE_COUNT }, (_, index) =>
+  stepped.append({ body: 'b'.repeat(3 * KIB), queueId: index % QUEUE_COUNT }),
+)
+stepped.reput()
+const { region } = stepped.store.log.segments.first!
+let nowMs = performance.now()
+
+/** Reads all queues from a cold disk, which loads regions more slowly than they are read. */
+async function catchUp({ declinesRegions = false } = {}) {
+  nowMs += 120_000
+  const now = vi.spyOn(performance, 'now').mockImplementation(() => nowMs)
+  onTestFinished(() => now.mockRestore())
+  const pages = new Uint8Array(OPTIONS.segmentBytes / PAGE_BYTES)
+  const pagesOf = (start: number, lengthBytes: number) =>
+    pages.subarray(start / PAGE_BYTES, Math.ceil((start + lengthBytes) / PAGE_BYTES))
+  region.isResident = (start, lengthBytes) => !pagesOf(start, lengthBytes).includes(0)
+  const seen = { failed: [] as number[], count: 0, listedCount: 0 }
+  const disk = {
+    open: () => 0,
+    close() {},
+    has: () => true,
+    announce() {},
+    sweep() {},
+    map: () => false,
+    read: ({ position, lengthBytes }: { position: number; lengthBytes: number }) =>
+      pagesOf(position, lengthBytes).fill(1).length > 0,
+  }
+  // On an overloaded host, the reader rightly gives up a region.
+  const regionStarts = new Map<FileRanges, number>()
+  let wasOverdue = false
+  const isOverdue = () =>
+    (wasOverdue ||= [...regionStarts.values()].some((ms) => Date.now() - ms > RESIDENT_MS / 2))
+  const load = async ([file]: readonly FileRanges[]) => {
+    const isRegions = file!.checks === 'regions'
+    if (isRegions) regionStarts.set(file!, Date.now())
+    for (let tick = 0; tick < (isRegions ? 8 : 1); tick += 1) await nextTick()
+    const isCounted = !isOverdue() && !isRegions && file!.ranges[0]! > STEADY_OFFSET
+    if (isCounted) seen.listedCount += file!.ranges.length / 2
+    regionStarts.delete(file!)
+    if (isRegions && declinesRegions) return false
+    let report!: LoadReport
+    const pipeline = new LoadPipeline(disk, (own) => (report = own))
+    pipeline.add({ id: 0, files: [{ ...file!, mapped: region.bytes }] })
+    while (pipeline.step());
+    return report.isVerified
+  }
+  const reader = new StoreReader(stepped.store, load, silentLogger)
+  const consume = async (_: unknown, queueId: number) => {
+    for (let queueOffset = 0; queueOffset < MESSAGE_COUNT; await nextTick()) {
+      try {
+        const read = await reader.queue('T', queueId, { queueOffset, messageCountMax: 32 })
+        seen.count += read.messageCount
+        queueOffset = read.nextBeginOffset
+      } catch (error) {
+        if (!(error instanceof StoreError)) throw error
+        seen.failed.push(offsets[QUEUE_COUNT * queueOffset++ + queueId]!)
+      }
+    }
+  }
+  await Promise.all(Array.from({ length: QUEUE_COUNT }, consume))
+  return seen
+}
+
+it('waits for a late region, instead of loading its records a second time', async () => {
+  expect(await catchUp()).toEqual({ failed: [], count: offsets.length, listedCount: 0 })
+})
+
+it('loads its own records when the loader declines the regions', async () => {
+  const seen = await catchUp({ declinesRegions: true })
+  expect(seen).toMatchObject({ failed: [], count: offsets.length })
+})
+
+it.each([
+  ['its body', 200],
+  ['its queue offset', QUEUE_OFFSET_AT + 7],
+  ['its topic', 88 + 3 * KIB + 1],
+])('rejects only a record in the middle of a read that is corrupt in %s', async (_, at) => {
+  const offset = offsets[QUEUE_COUNT * (4 * 32 + 10) + 7]!
+  const flip = () => void (region.bytes[offset + at]! ^= 1)
+  flip()
+  onTestFinished(flip)
+  expect(await catchUp()).toMatchObject({ failed: [offset], count: offsets.length - 1 })
+})
