@@ -128,7 +128,7 @@ async function startConsumer(
     })
   }
   if (group !== undefined) {
-    await checkNotBound(options, group)
+    await checkNotBound(options, group, logger)
     const subscriptions = { [topic]: tags }
     return LitePullConsumer.start({ ...cluster, group, subscriptions, consumeFrom: from, logger })
   }
@@ -150,8 +150,15 @@ async function startConsumer(
 }
 
 /** Offsets in the parent's queues would hold the log, and no lite consumer would move them. */
-async function checkNotBound({ namesrv, topic }: ConsumeArguments, group: string): Promise<void> {
-  const admin = new AdminClient(clusterOptions(namesrv))
+async function checkNotBound(
+  { namesrv, topic }: ConsumeArguments,
+  group: string,
+  logger: Logger,
+): Promise<void> {
+  const cluster = clusterOptions(namesrv)
+  // A group's settings need Get, and brokers would log a user with only Sub as rejected.
+  if (cluster.credentials.accessKey !== '') return
+  const admin = new AdminClient(cluster)
   const isBound = async () => {
     const { brokerDatas } = await admin.topics.route(topic)
     const masters = brokerDatas.flatMap(({ brokerAddrs, brokerName }) => {
@@ -161,8 +168,13 @@ async function checkNotBound({ namesrv, topic }: ConsumeArguments, group: string
     const config = await Promise.any(masters.map((master) => groupConfig(admin, master, group)))
     return config?.attributes?.get(LITE_PARENT_ATTRIBUTE) === topic
   }
-  // The consumer waits for a missing server or topic, or reports it.
-  const isRejected = await isBound().catch(() => false)
+  const isRejected = await isBound().catch((error: unknown) => {
+    // The consumer waits for a missing server or topic, or reports it.
+    if (error instanceof ClientError && TEMPORARY_ERRORS.includes(error.code)) return false
+    const cause = error instanceof AggregateError ? (error.errors[0] ?? 'no master runs') : error
+    logger.warn(`cannot tell whether group ${group} consumes lite topics: ${describeError(cause)}`)
+    return false
+  })
   // The close waits for a broker that hangs.
   void admin.close()
   if (!isRejected) return

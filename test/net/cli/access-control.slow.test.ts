@@ -42,6 +42,13 @@ test('consume ends when its permission is revoked', async () => {
   })
 })
 
+test('consume with a group asks for nothing beyond Sub', async () => {
+  await broker.user('alice', 'Allow Sub *')
+  const words = ['consume', ...names, '-t', 'Orders', '-g', 'g1', '--from', 'first', '--count', '1']
+  expect((await runAgena(words, as('alice'))).stdout).toContain('first order')
+  expect(broker.log.filter((line) => line.includes('alice may not'))).toEqual([])
+})
+
 test('admin asks for another user only where one would pass', async () => {
   const words = ['admin', 'updateBrokerConfig', ...names, '-c', 'DefaultCluster']
   const change = [...words, '-k', 'configBlackList', '-v', 'a']
