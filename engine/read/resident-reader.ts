@@ -286,10 +286,15 @@ export class ResidentReader {
   }
 
   /** For a read of built units. A filter may want none of their records. */
-  #awaitedRegions(queue: ReadableQueue, { filter }: GetRequest): Promise<unknown> | undefined {
-    if (filter !== undefined) return undefined
-    const last = Math.min(this.#unitCount, AWAITED_COUNT_MAX) - 1
-    return this.#shared?.awaitedAt(queue, this.#built.physicalOffset(last))
+  #awaitedRegions(queue: ReadableQueue, request: GetRequest): Promise<unknown> | undefined {
+    if (request.filter !== undefined || this.#shared?.isLoading !== true) return undefined
+    const built = this.#built
+    const { countMax, bytesMax } = this.#boundsOf(this.isCountedAsHot(built.physicalOffset(0)))
+    const count = Math.min(this.#unitCount, countMax, AWAITED_COUNT_MAX)
+    let roomBytes = Math.min(request.bytesMax ?? bytesMax, bytesMax) - built.recordBytes(0)
+    let last = 0
+    while (last + 1 < count && (roomBytes -= built.recordBytes(last + 1)) >= 0) last += 1
+    return this.#shared.awaitedAt(queue, built.physicalOffset(last))
   }
 
   #collect(
@@ -478,10 +483,14 @@ export class ResidentReader {
     this.#anchor = span
     this.#load = load ?? this.#load
     this.#isHot = this.isCountedAsHot(physicalOffset)
-    this.#bounds = this.#isHot ? this.#limits().inMemory : this.#limits().onDisk
+    this.#bounds = this.#boundsOf(this.#isHot)
     // Later records have other limits.
     if (!this.#isHot) this.#reachOffset = Math.min(this.#reachOffset, this.#hotOffset)
     return span
+  }
+
+  #boundsOf(isHot: boolean): AnswerBounds {
+    return isHot ? this.#limits().inMemory : this.#limits().onDisk
   }
 
   /** For a record of a listed queue, whose unit tells nothing of it. */

@@ -89,6 +89,10 @@ export class SharedWindow {
     this.#load = load
   }
 
+  get isLoading(): boolean {
+    return this.#pendingCount > 0
+  }
+
   /** @param recentOffset the log from here on is in memory */
   note(queue: ReadableQueue, records: QueueRecords, recentOffset: number): void {
     const { spans, totalBytes, messageCount, maxOffset, nextBeginOffset } = records
@@ -123,7 +127,6 @@ export class SharedWindow {
    * @param physicalOffset of its last record
    */
   awaitedAt(queue: ReadableQueue, physicalOffset: number): Promise<unknown> | undefined {
-    if (this.#pendingCount === 0) return undefined
     const before = this.#lastReads.get(queue)
     if (before === undefined || before.end - before.start < REGION_BYTES) return undefined
     return this.#regions.get(regionOf(physicalOffset - MARGIN_BYTES))?.pending

@@ -65,7 +65,7 @@ it.each([
   ['many slow queues', { queueCount: 1024, regionMs: 40 }, 8],
   ['many fast queues', { queueCount: 1024 }, 16],
   ['many queues whose backlogs end', { queueCount: 1024, backlogEnd: END }, 0],
-])('loads each region once, ahead of %s that want all', (_, load, aheadCount) => {
+])('loads each region once, ahead of %s that want all', (_name, load, aheadCount) => {
   const { loaded } = catchUp(load)
   expect(loaded[0]).toBeLessThanOrEqual(12)
   expect(loaded).toEqual(loaded.map((_, index) => loaded[0]! + index))

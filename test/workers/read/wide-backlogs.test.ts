@@ -6,6 +6,7 @@ import { silentLogger } from '../../../engine/base/logger.ts'
 import { KIB, MIB, PAGE_BYTES } from '../../../engine/base/units.ts'
 import { QUEUE_OFFSET_AT } from '../../../engine/format/record-format.ts'
 import { RESIDENT_MS } from '../../../engine/read/read-windows.ts'
+import { SharedWindow } from '../../../engine/read/shared-window.ts'
 import { LoadPipeline, type LoadReport } from '../../../workers/read/load-pipeline.ts'
 import type { FileRanges } from '../../../workers/read/load-plan.ts'
 import { StoreReader } from '../../../workers/read/store-reader.ts'
@@ -90,6 +91,16 @@ async function catchUp({ declinesRegions = false } = {}) {
 
 it('waits for a late region, instead of loading its records a second time', async () => {
   expect(await catchUp()).toEqual({ failed: [], count: offsets.length, listedCount: 0 })
+})
+
+it('waits for no region beyond the records that fit into its response', () => {
+  using _ = vi.spyOn(SharedWindow.prototype, 'isLoading', 'get').mockReturnValue(true)
+  using awaitedAt = vi.spyOn(SharedWindow.prototype, 'awaitedAt')
+  region.isResident = () => true
+  const reader = new StoreReader(stepped.store, async () => false, silentLogger)
+  const request = { queueOffset: 0, messageCountMax: 32, bytesMax: 10 * KIB }
+  expect(reader.queueInMemory('T', 0, request)?.messageCount).toBe(3)
+  expect(awaitedAt.mock.calls.map(([, offset]) => offset)).toEqual([offsets[2 * QUEUE_COUNT]])
 })
 
 it('loads its own records when the loader declines the regions', async () => {
