@@ -24,7 +24,7 @@ export function mappedBodyCrc(buffer: Buffer, start: number, end: number): numbe
   return copyOfMapped(buffer, start, end).bodyCrc(0, lengthBytes)
 }
 
-/** Has up to {@link COPIED_BYTES_MAX} of a buffer at its start, until the next call in this file. */
+/** Has up to {@link COPIED_BYTES_MAX} of a buffer at its start, until this file's next call. */
 export function copyOfMapped(buffer: Buffer, start: number, end: number): ChecksumBuffer {
   const lengthBytes = end - start
   assert(start >= 0 && end <= buffer.length, 'a part of the buffer')

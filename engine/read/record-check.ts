@@ -59,8 +59,9 @@ export function prefetchRecord(
 ): void {
   if (lengthBytes < RECORD_MIN_BYTES) return
   const topicAt = start + lengthBytes - Math.min(topicDistance, lengthBytes)
-  const head = log.getUint8(start) | log.getUint8(start + CACHE_LINE_BYTES)
-  prefetched[0] = head | log.getUint8(start + RECORD_MIN_BYTES - 1) | log.getUint8(topicAt)
+  const headEnd = start + RECORD_MIN_BYTES - I8_BYTES
+  const head = log.getUint8(start) | log.getUint8(start + CACHE_LINE_BYTES) | log.getUint8(headEnd)
+  prefetched[0] = head | log.getUint8(topicAt)
 }
 
 /** The number of bytes from a record's topic to its end. */
