@@ -162,6 +162,8 @@ export interface Row
   readonly fill?: Fill
   /** For loads that fill the disk. */
   readonly roundsMax?: number
+  /** For loads whose rounds vary widely: a multiple of the run's rounds. */
+  readonly roundsFactor?: number
   /**
    * A row may run code that the warm-up after a server's start did not. It warms up for at least
    * this multiple of that time.

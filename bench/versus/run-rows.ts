@@ -100,7 +100,8 @@ function plansOf(row: Row): readonly ServerPlan[] {
 function runRow(row: Row, servers: ServerSet, options: VersusOptions): Promise<RowOutcome> {
   const { work } = row
   if (work.kind === 'append') useFreeMemory(options.directory)
-  const rounds = Math.min(options.rounds, row.roundsMax ?? options.rounds)
+  const { roundsFactor = 1, roundsMax = Number.POSITIVE_INFINITY } = row
+  const rounds = Math.min(options.rounds * roundsFactor, roundsMax)
   return runRounds(row, { ...options, rounds }, (contender, earlier) => {
     const name = contender as SideName
     switch (work.kind) {

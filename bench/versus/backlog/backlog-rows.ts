@@ -32,6 +32,8 @@ const MANY = { ...ALONE, name: 'Many', topicCount: 250 }
 const DUE = { ...RARE, name: 'Due', messageCount: 8192 }
 
 const WITH_CONTROLS = { contenders: [...BROKERS, 'Agena, in memory', 'bare reads'] } as const
+/** One round of a dense backlog can be twice as fast as the next. */
+const DENSE = { ...WITH_CONTROLS, roundsFactor: 3 } as const
 const SCALED = { contenders: ['Agena', 'Agena, a tenth'], store: 'long' } as const
 const BESIDE = { contenders: ['Agena', 'Agena, no catch-up'], store: 'long' } as const
 const DELIVERIES = { layout: LONG, use: 'live', liveWords: ['e2e', '--connections=1'] } as const
@@ -40,10 +42,10 @@ const SENDS = { ...DELIVERIES, liveWords: ['send', '--stamp'] } as const
 
 const VARIANTS: readonly Variant[] = [
   ['2', '2 % of the log', { layout: RARE, use: 'pulls' }, { ...WITH_CONTROLS, run: 'usual' }],
-  ['100', 'all of the log', { layout: ALONE, use: 'pulls' }, WITH_CONTROLS],
-  ['10', '10 % of the log', { layout: TENTH, use: 'pulls' }, WITH_CONTROLS],
+  ['100', 'all of the log', { layout: ALONE, use: 'pulls' }, DENSE],
+  ['10', '10 % of the log', { layout: TENTH, use: 'pulls' }, DENSE],
   ['0.1', '0.1 % of the log', { layout: SPARSE, use: 'pulls' }, WITH_CONTROLS],
-  ['topics', '250 topics at once', { layout: MANY, use: 'pulls' }, WITH_CONTROLS],
+  ['topics', '250 topics at once', { layout: MANY, use: 'pulls' }, DENSE],
   ['timers', 'timers that come due, 2 %', { layout: DUE, use: 'timers' }],
   ['grpc', 'gRPC receive and ack, 2 %', { layout: RARE, use: 'grpc' }],
   ['long', 'ten times the backlog', { layout: LONG, use: 'pulls' }, SCALED],
