@@ -1,15 +1,15 @@
 /** Queues that want all of the log: the loader verifies it by position, and misses no flaw. */
 import { setImmediate as nextTick } from 'node:timers/promises'
-import { expect, it, onTestFinished, vi } from 'vitest'
+import { expect, it, onTestFinished } from 'vitest'
 import { assert } from '../../../engine/base/assert.ts'
 import { StoreError } from '../../../engine/base/errors.ts'
 import { silentLogger } from '../../../engine/base/logger.ts'
-import { KIB, MIB, PAGE_BYTES } from '../../../engine/base/units.ts'
+import { KIB, MIB } from '../../../engine/base/units.ts'
 import { MAGIC_AT, RECORD_SIZE_AT } from '../../../engine/format/record-format.ts'
 import { MARGIN_BYTES } from '../../../engine/read/record-check.ts'
-import { LoadPipeline, type LoadReport } from '../../../workers/read/load-pipeline.ts'
 import type { FileRanges } from '../../../workers/read/load-plan.ts'
 import { StoreReader } from '../../../workers/read/store-reader.ts'
+import { coldDisk } from '../../helpers/cold-disk.ts'
 import { MemoryDisk } from '../../helpers/memory-disk/memory-disk.ts'
 import { SteppedStore } from '../../helpers/stepped-store.ts'
 
@@ -34,41 +34,17 @@ while ((offsets.at(-1) ?? 0) < 62 * MIB) {
 stepped.reput()
 const { region } = stepped.store.log.segments.first!
 const recordAt = (offset: number) => offsets.findLast((start) => start <= offset)!
-let nowMs = performance.now()
 
 /** Reads all queues from a cold disk, and skips each message that fails. */
-async function catchUp(badOffset = -1) {
-  nowMs += 60_000
-  const now = vi.spyOn(performance, 'now').mockImplementation(() => nowMs)
-  onTestFinished(() => now.mockRestore())
-  const pages = new Uint8Array(OPTIONS.segmentBytes / PAGE_BYTES)
-  const pagesOf = (start: number, lengthBytes: number) =>
-    pages.subarray(start / PAGE_BYTES, Math.ceil((start + lengthBytes) / PAGE_BYTES))
-  region.isResident = (start, lengthBytes) => !pagesOf(start, lengthBytes).includes(0)
+async function catchUp(badOffset?: number) {
+  const disk = coldDisk(stepped, badOffset)
   const seen = { failed: [] as number[], count: 0, verifiedCount: 0, listedEnd: 0 }
-  const disk = {
-    open: () => 0,
-    close() {},
-    has: () => true,
-    announce() {},
-    sweep() {},
-    map: () => false,
-    read({ position, lengthBytes }: { position: number; lengthBytes: number }) {
-      pagesOf(position, lengthBytes).fill(1)
-      if (badOffset >= 0) pagesOf(badOffset, 1).fill(0)
-      if (!region.isResident(position, lengthBytes)) throw new Error('a bad sector')
-      return true
-    },
-  }
   const load = async ([file]: readonly FileRanges[]) => {
-    let report!: LoadReport
-    const pipeline = new LoadPipeline(disk, (own) => (report = own))
-    pipeline.add({ id: 0, files: [{ ...file!, mapped: region.bytes }] })
-    while (pipeline.step());
+    const report = disk.load(file!)
     if (file!.checks === 'records') seen.listedEnd = file!.ranges.at(-2)!
-    else if (report.isVerified) seen.verifiedCount += 1
+    else if (report.isVerified) seen.verifiedCount += file!.ranges.length / 2
     if (report.failure === undefined) return report.isVerified
-    if (file!.checks === 'records') nowMs += 60_000
+    if (file!.checks === 'records') disk.letReadersForget()
     throw new StoreError('STORE_IO_FAILED', report.failure.message)
   }
   const reader = new StoreReader(stepped.store, load, silentLogger)

@@ -3,13 +3,13 @@ import { setImmediate as nextTick } from 'node:timers/promises'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { StoreError } from '../../../engine/base/errors.ts'
 import { silentLogger } from '../../../engine/base/logger.ts'
-import { KIB, MIB, PAGE_BYTES } from '../../../engine/base/units.ts'
+import { KIB, MIB } from '../../../engine/base/units.ts'
 import { QUEUE_OFFSET_AT } from '../../../engine/format/record-format.ts'
 import { RESIDENT_MS } from '../../../engine/read/read-windows.ts'
 import { SharedWindow } from '../../../engine/read/shared-window.ts'
-import { LoadPipeline, type LoadReport } from '../../../workers/read/load-pipeline.ts'
 import type { FileRanges } from '../../../workers/read/load-plan.ts'
 import { StoreReader } from '../../../workers/read/store-reader.ts'
+import { coldDisk } from '../../helpers/cold-disk.ts'
 import { MemoryDisk } from '../../helpers/memory-disk/memory-disk.ts'
 import { SteppedStore } from '../../helpers/stepped-store.ts'
 
@@ -31,28 +31,11 @@ const offsets = Array.from({ length: QUEUE_COUNT * MESSAGE_COUNT }, (_, index) =
 )
 stepped.reput()
 const { region } = stepped.store.log.segments.first!
-let nowMs = performance.now()
 
 /** Reads all queues from a cold disk, which loads regions more slowly than they are read. */
 async function catchUp({ declinesRegions = false } = {}) {
-  nowMs += 120_000
-  const now = vi.spyOn(performance, 'now').mockImplementation(() => nowMs)
-  onTestFinished(() => now.mockRestore())
-  const pages = new Uint8Array(OPTIONS.segmentBytes / PAGE_BYTES)
-  const pagesOf = (start: number, lengthBytes: number) =>
-    pages.subarray(start / PAGE_BYTES, Math.ceil((start + lengthBytes) / PAGE_BYTES))
-  region.isResident = (start, lengthBytes) => !pagesOf(start, lengthBytes).includes(0)
+  const disk = coldDisk(stepped)
   const seen = { failed: [] as number[], count: 0, listedCount: 0 }
-  const disk = {
-    open: () => 0,
-    close() {},
-    has: () => true,
-    announce() {},
-    sweep() {},
-    map: () => false,
-    read: ({ position, lengthBytes }: { position: number; lengthBytes: number }) =>
-      pagesOf(position, lengthBytes).fill(1).length > 0,
-  }
   // On an overloaded host, the reader rightly gives up a region.
   const regionStarts = new Map<FileRanges, number>()
   let wasOverdue = false
@@ -65,12 +48,7 @@ async function catchUp({ declinesRegions = false } = {}) {
     const isCounted = !isOverdue() && !isRegions && file!.ranges[0]! > STEADY_OFFSET
     if (isCounted) seen.listedCount += file!.ranges.length / 2
     regionStarts.delete(file!)
-    if (isRegions && declinesRegions) return false
-    let report!: LoadReport
-    const pipeline = new LoadPipeline(disk, (own) => (report = own))
-    pipeline.add({ id: 0, files: [{ ...file!, mapped: region.bytes }] })
-    while (pipeline.step());
-    return report.isVerified
+    return !(isRegions && declinesRegions) && disk.load(file!).isVerified
   }
   const reader = new StoreReader(stepped.store, load, silentLogger)
   const consume = async (_: unknown, queueId: number) => {
