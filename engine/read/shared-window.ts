@@ -9,7 +9,7 @@
  *   such reads have made its beginning dense, the span of its queue's next read is loaded, and for
  *   a fast reader that of one more. Nothing is loaded for the reads that a backlog no longer has.
  * - A narrow read has a window of its own, which guesses nothing. This one saves only CPU time, so
- *   it takes over after a run of full regions that were read faster than a usual volume allows.
+ *   it takes over after a run of full regions that were read in quick succession.
  *
  * Like the windows of queues, this only saves time, and may be dropped at any moment.
  */
@@ -35,10 +35,14 @@ const DENSE_BYTES = REGION_BYTES / 2
 const FULL_BYTES = (REGION_BYTES * 7) / 8
 /** Reads at this interval would often wait if only one span were loaded ahead. */
 const FAST_READ_MS = RESIDENT_MS / 4
-/** For narrow reads: such a run, at 200 MB/s or more, and the regions that are loaded after it. */
+/**
+ * For narrow reads: such a run, and the regions that are loaded after it. They are used well before
+ * their trust ends. The time asks for about 80 MB/s, which a slow CPU also reaches with lists.
+ * Whether the disk is fast enough is the loader's decision.
+ */
 const RUN_COUNT = 8
-const RUN_MS = Math.min(170, CACHED_MS)
-const AHEAD_COUNT = 2
+const RUN_MS = RESIDENT_MS / 2
+const AHEAD_COUNT = 4
 /** Lists of larger messages cost little per byte. */
 const NARROW_MESSAGE_BYTES_MAX = 8 * KIB
 /** All is forgotten after such a pause, and at this age. */

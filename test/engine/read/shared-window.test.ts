@@ -59,9 +59,10 @@ function catchUp({
 }
 
 it.each([
-  ['one queue', { queueCount: 1 }, 2],
-  ['a few queues', { queueCount: 4 }, 2],
-  ['more queues', { queueCount: 64 }, 2],
+  ['one queue', { queueCount: 1 }, 4],
+  ['a few queues', { queueCount: 4 }, 4],
+  ['a few queues on a slow CPU', { regionMs: 33 }, 4],
+  ['more queues', { queueCount: 64 }, 4],
   ['many slow queues', { queueCount: 1024, regionMs: 40 }, 8],
   ['many fast queues', { queueCount: 1024 }, 16],
   ['many queues whose backlogs end', { queueCount: 1024, backlogEnd: END }, 0],
@@ -78,7 +79,7 @@ it.each([
   ['many groups want the same queue', { readCount: 1, groupCount: 8 }],
   ['a few queues come in short bursts', { burstBytes: 6_000_000 }],
   ['more queues come in longer bursts', { queueCount: 64, burstBytes: 37_000_000 }],
-  ['a few queues are read at 125 MB/s', { regionMs: 33 }],
+  ['a few queues are read at 60 MB/s', { regionMs: 70 }],
   ['a few queues have large messages', { lengthBytes: 16 * KIB }],
 ])('loads nothing when %s', (_, load) => {
   expect(catchUp(load).loaded).toEqual([])
