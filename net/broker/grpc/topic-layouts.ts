@@ -3,7 +3,7 @@
  * list only the brokers that run. This table applies the rules of `group-homes.ts`.
  */
 import { join } from 'node:path'
-import { systemClock } from '../../../engine/base/real-timers.ts'
+import { performance, systemClock } from '../../../engine/base/real-timers.ts'
 import type { BrokerQueues } from '../../grpc/operations.ts'
 import {
   type Findings,
@@ -55,6 +55,8 @@ export class TopicLayouts extends SavedMap<TopicLayout> implements ReplicatedTab
   /** Topics whose groups may have been placed by a layout that this broker lacks. */
   readonly #inherited = new Set<string>()
   readonly #warnedNames = new Set<string>()
+  /** Since when each broker has responded without a gRPC port, by `performance.now()`. */
+  readonly #portlessSinceMs = new Map<string, number>()
   #isClosed = false
 
   /** @throws {ConfigFileError} `BROKER_TABLE_UNREADABLE` */
@@ -146,11 +148,21 @@ export class TopicLayouts extends SavedMap<TopicLayout> implements ReplicatedTab
     const { address, isOff, knows = [], queues } = found
     const { name, lacksGrpc } = queues
     if (address === undefined || name === this.#parts.config.brokerName) return undefined
-    if (lacksGrpc && !isOff && this.of(topic).brokers.get(name)?.queues.port) return undefined
+    if (!lacksGrpc) this.#portlessSinceMs.delete(name)
+    const hasLostPort = lacksGrpc && !isOff && this.of(topic).brokers.get(name)?.queues.port
+    if (hasLostPort && this.#mayGetPortBack(name)) return undefined
     const replicas = queues.replicas.map((one) => ({ ...one, advertised: [...one.advertised] }))
     const saved = { ...queues, advertised: [...queues.advertised], replicas }
     const member = { address, isShard: this.#isOwn(name), queues: saved, seenBy: this.#address }
     return { member, knows }
+  }
+
+  /** It may be starting, or RocketMQ may have taken over. Name servers list it in both cases. */
+  #mayGetPortBack(name: string): boolean {
+    const nowMs = performance.now()
+    const sinceMs = this.#portlessSinceMs.get(name) ?? nowMs
+    this.#portlessSinceMs.set(name, sinceMs)
+    return nowMs - sinceMs < this.#parts.config.grpcAbsentBrokerMs
   }
 
   #brokerOf(member: Member, isAbsent: boolean): TopicBroker {

@@ -15,9 +15,11 @@ import { NameServer } from '../../../net/namesrv/index.ts'
 import { decodeBody } from '../../../net/protocol/json-shape.ts'
 import { jumpHash } from '../../../net/protocol/jump-hash.ts'
 import { RequestCode } from '../../../net/protocol/request-code.ts'
+import { ResponseCode } from '../../../net/protocol/response-code.ts'
 import { DEPARTURES, Departures } from '../../../net/protocol/topic-layout.ts'
 import { parseAddress } from '../../../net/remoting/address.ts'
 import { RemotingClient } from '../../../net/remoting/remoting-client.ts'
+import { createResponse } from '../../../net/remoting/remoting-command.ts'
 import { BrokerPair } from '../../helpers/broker-pair.ts'
 import { callAgena } from '../../helpers/called-agena.ts'
 import { requestOf } from '../../helpers/request-of.ts'
@@ -76,6 +78,29 @@ test('the layout of a quiet topic outlasts a restart, until the absence is too l
   await b.server.broker.configure({ grpcAbsentBrokerMs: 1 })
   await expect.poll(() => acceptedAt(b)).toEqual(GROUPS)
   await saved().toContain('"brokers":{}')
+})
+
+test('a broker that returns as RocketMQ leaves like one that stays down', async () => {
+  using folder = temporaryFolder()
+  const { start } = await prepare(folder.path)
+  // oxlint-disable-next-line typescript/unbound-method -- the mock calls it with its receiver
+  const { invoke } = RemotingClient.prototype
+  using spy = vi.spyOn(RemotingClient.prototype, 'invoke')
+  spy.mockImplementation(async function (this: RemotingClient, address, request, ...rest) {
+    return request.code === RequestCode.GET_GRPC_PORT
+      ? createResponse(request, ResponseCode.REQUEST_CODE_NOT_SUPPORTED)
+      : invoke.call(this, address, request, ...rest)
+  })
+  await using _a = await start('a')
+  await using b = await start('b')
+  using client = new GrpcClient(b.server.grpcAddress)
+  const layout = async () => {
+    await client.route(topic)
+    return readFileSync(join(folder.path, 'b/agena/topic-layouts.json'), 'utf8')
+  }
+  expect(await layout()).toContain('"brokers":{"a"')
+  await b.server.broker.configure({ grpcAbsentBrokerMs: 1 })
+  await expect.poll(layout).toContain('"brokers":{}')
 })
 
 test('if nobody knows a layout, running brokers take all groups, with one warning', async () => {
