@@ -137,13 +137,16 @@ const NO_DIFFERENCES: Differences = {}
  * Retry topics do not count. Only consumers that pull subscribe to the group's own, and Java's add
  * that of POP once the broker has assigned them a queue (RebalanceImpl).
  */
-function differencesOf({ kinds, subscriptions }: ConsumerGroupInfo): Differences {
+function differencesOf({ kinds }: ConsumerGroupInfo): Differences {
   const differences: Differences = {}
   if (kinds.length < 2) return differences
-  const topics = [...subscriptions.keys()].filter((topic) => !topic.startsWith(RETRY_PREFIX))
+  const byTopic = kindsByTopic(kinds)
+  const topics = [...byTopic.keys()].filter((topic) => !topic.startsWith(RETRY_PREFIX))
   for (const topic of topics.sort()) {
-    const first = kinds.find(({ filterKeys }) => filterKeys.has(topic))!
-    for (const other of kinds) {
+    const subscribers = byTopic.get(topic)!
+    const first = subscribers[0]!
+    // Each member may have a topic of its own, and every heartbeat leads here.
+    for (const other of differences.ofTopics === undefined ? kinds : subscribers) {
       const key = other.filterKeys.get(topic)
       const field = key === undefined ? 'ofTopics' : 'ofFilters'
       if (key === first.filterKeys.get(topic) || differences[field] !== undefined) continue
@@ -154,6 +157,18 @@ function differencesOf({ kinds, subscriptions }: ConsumerGroupInfo): Differences
     }
   }
   return differences
+}
+
+function kindsByTopic(kinds: readonly MemberKind[]): Map<string, MemberKind[]> {
+  const byTopic = new Map<string, MemberKind[]>()
+  for (const kind of kinds) {
+    for (const topic of kind.filterKeys.keys()) {
+      const subscribers = byTopic.get(topic) ?? []
+      subscribers.push(kind)
+      byTopic.set(topic, subscribers)
+    }
+  }
+  return byTopic
 }
 
 /** The old and the new connection of one client may differ. */

@@ -25,11 +25,11 @@ function groupOf() {
   }
   const conflicts = new GroupConflicts(parts)
   const clients = openClients({ ...parts, conflicts } as unknown as ClientsParts, () => undefined)
-  const join = (clientId: string, subString = '*'): ClientMember => {
+  const join = (clientId: string, subString = '*', topic = 'orders'): ClientMember => {
     const connection = { status: 'open', invokeOneway: () => (counts.notices += 1) }
     const member = { clientId, connection, channel: { remoting: connection } } as unknown
     const subscription = {
-      ...SubscriptionData.read({ topic: 'orders' }, ''),
+      ...SubscriptionData.read({ topic }, ''),
       get subString() {
         counts.reads += 1
         return subString
@@ -52,6 +52,14 @@ test('joining and leaving read no subscriptions of the others', () => {
   counts.reads = 0
   for (const { connection } of members) clients.onConnectionClosed(connection)
   expect(counts.reads).toBe(0)
+})
+
+test('members with topics of their own are not compared pair by pair', () => {
+  const { conflicts, join, group } = groupOf()
+  for (let at = 0; at < SIZE; at += 1) join(`own-${at}`, '*', `replies-${at}`)
+  const spies = group.kinds.map(({ filterKeys }) => vi.spyOn(filterKeys, 'get'))
+  conflicts.check(group)
+  expect(spies.flatMap(({ mock }) => mock.calls).length).toBeLessThan(10 * SIZE)
 })
 
 test('the ids are listed again only when the members have changed', () => {
