@@ -28,6 +28,8 @@ export interface RequestContent {
 const TIMEOUT_MS = 30_000
 /** Codes of requests that only Agena's brokers know. */
 const OWN_CODES = { first: 30_001, last: 39_999 }
+/** Java's responses begin with this remark, and some keep it when they succeed. */
+const UNSET_REMARK = 'not set any response code'
 const NAME_OF_CODE: ReadonlyMap<number, string> = new Map(
   Object.entries(RequestCode).map(([name, code]) => [code, name]),
 )
@@ -144,6 +146,11 @@ export class AdminCalls {
 /** Whether a server answered with this code. */
 export function isRefusal(error: unknown, responseCode: ResponseCode): boolean {
   return error instanceof ClientError && error.responseCode === responseCode
+}
+
+/** The warning in a successful response. */
+export function warningOf({ remark }: RemotingCommand): string | undefined {
+  return remark === UNSET_REMARK ? undefined : remark
 }
 
 export function addressOf(broker: BrokerTarget): string {

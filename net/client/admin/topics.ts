@@ -28,7 +28,7 @@ import { answersOfAny, inParallel } from '../instance/in-parallel.ts'
 import { listOf, requireOptions } from '../instance/option-merge.ts'
 import { requestBody, requestFields } from '../instance/request-content.ts'
 import type { MessageQueue } from '../message/message-queue.ts'
-import { type AdminCalls, type BrokerTarget, isRefusal } from './admin-calls.ts'
+import { type AdminCalls, type BrokerTarget, isRefusal, warningOf } from './admin-calls.ts'
 import { brokersOfCluster, isMaster } from './cluster-brokers.ts'
 import { changeEvery, missingBrokers } from './missing-brokers.ts'
 import { brokersOfTopic, routeOf } from './topic-brokers.ts'
@@ -199,7 +199,7 @@ export class TopicAdmin {
     const header = { ...rest, ...template, attributes: attributeChanges }
     const extFields = requestFields(CreateTopicRequestHeader, header)
     const code = RequestCode.UPDATE_AND_CREATE_TOPIC
-    return (await this.#calls.broker(broker, code, { extFields })).remark
+    return warningOf(await this.#calls.broker(broker, code, { extFields }))
   }
 
   /** Creates or changes many topics in one request. */
@@ -215,7 +215,7 @@ export class TopicAdmin {
     const topicConfigList = [...listOf('configs', configs)]
     const body = requestBody('configs', CreateTopicListRequestBody, { topicConfigList })
     const code = RequestCode.UPDATE_AND_CREATE_TOPIC_LIST
-    return (await this.#calls.broker(broker, code, { body })).remark
+    return warningOf(await this.#calls.broker(broker, code, { body }))
   }
 
   /** Deletes a topic with its messages from one broker. */

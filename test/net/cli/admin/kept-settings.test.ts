@@ -5,6 +5,9 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { AdminClient } from '../../../../net/client/admin/index.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
+import { ResponseCode } from '../../../../net/protocol/response-code.ts'
+import { createResponse } from '../../../../net/remoting/remoting-command.ts'
+import { RemotingServer } from '../../../../net/remoting/remoting-server.ts'
 import { callAgena } from '../../../helpers/called-agena.ts'
 import { RunningStandalone } from '../../../helpers/running-standalone.ts'
 import { temporaryFolder } from '../../../helpers/temporary-folder.ts'
@@ -89,4 +92,20 @@ test('fewer queues on purpose take effect, with the number of stranded messages'
   )
   expect(await topicOf('Quotes')).toMatchObject({ readQueueNums: 2 })
   expect(await run('updateTopic -t Quotes -r 3')).toBe('')
+})
+
+test("the remark that Java's broker leaves in a success is no warning", async () => {
+  const remark = 'not set any response code'
+  await using java = await RemotingServer.listen(
+    { host: '127.0.0.1', port: 0 },
+    {
+      route: (code) => (request) =>
+        code === RequestCode.GET_TOPIC_CONFIG
+          ? createResponse(request, ResponseCode.TOPIC_NOT_EXIST)
+          : createResponse(request, ResponseCode.SUCCESS, { remark }),
+    },
+  )
+  const place = ['-n', running.server.nameServerAddress, '-b', `127.0.0.1:${java.port}`]
+  const end = await callAgena(['admin', 'updateTopic', '-t', 'Orders', ...place])
+  expect(end).toMatchObject({ exitCode: 0, stderr: '' })
 })
