@@ -1,4 +1,4 @@
-import type { AdminClient, ReceivedMessage } from '../../client/admin/index.ts'
+import type { AdminClient, BrokerTarget, ReceivedMessage } from '../../client/admin/index.ts'
 import { ClientError } from '../../client/admin/index.ts'
 import { hasWantedTag } from '../../client/admin/message-consumers.ts'
 import { FilterError } from '../../filter/filter-error.ts'
@@ -8,14 +8,16 @@ import { EXPRESSION_TYPE_SQL92 } from '../../protocol/heartbeat.ts'
 /**
  * The expression by which the connected consumers of a group exclude a message. Undefined when
  * they want it, and when that is unknown: brokers tell only the filters of connected groups.
+ * @param master that of the message, since another one may hang. Without it, all are asked
  */
 export async function excludingFilter(
   admin: AdminClient,
   group: string,
   message: ReceivedMessage,
+  master: BrokerTarget | undefined,
 ): Promise<string | undefined> {
   try {
-    const connection = await admin.groups.connections(group)
+    const connection = await admin.groups.connections(group, master)
     const subscription = connection?.subscriptionTable.get(message.queue.topic)
     if (subscription === undefined) return undefined
     const { expressionType, subString } = subscription

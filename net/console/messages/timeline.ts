@@ -34,12 +34,13 @@ export async function timelineOf(
     ...groups.slice(0, GROUPS_MAX).map((group) => retriesIn(admin, group.name, message.messageId)),
   ])
   const isTraced = (group: GroupTrack): boolean => calls.some((call) => call.group === group.name)
+  const master = watch.masters.find(({ brokerName }) => brokerName === queue.brokerName)
   const deliveries = await Promise.all(
     groups.map(async (group, at) => {
       if (isTraced(group)) return []
       // A retry shows that the group has got it, with an earlier filter.
       const isAsked = retries[at]?.length === 0 && !hasDifferingMembers(watch, group)
-      const filter = isAsked ? await excludingFilter(admin, group.name, message) : undefined
+      const filter = isAsked ? await excludingFilter(admin, group.name, message, master) : undefined
       return [filter === undefined ? deliveryTo(group, message) : filteredBy(group, filter)]
     }),
   )
