@@ -24,6 +24,13 @@ const SERVER = '{{ or $labels.node_id $labels.instance }}'
 const TARGET = '{{ or $labels.instance $labels.job }}'
 /** In Kubernetes, several releases may have the same names of cluster and broker. */
 const RELEASE = 'namespace, app_kubernetes_io_instance'
+/** A broker's labels in an order that `ALERTS` does not limit to one release. */
+const ACROSS_RELEASES = '(node_id, cluster)'
+/** Slaves of a master in another release: their own has had none for a day. */
+const REMOTE_SLAVES =
+  'agena_replication_master == 0 ' +
+  'unless on (cluster, node_id) max_over_time(agena_replication_master[1d]) == 1'
+const MEMBERS = 'count by (cluster, node_id) (agena_replication_master)'
 
 /** Slaves export the same offsets as their master, so a sum would count each message again. */
 export const ON_MASTERS = 'unless on (job, instance) agena_replication_master == 0'
@@ -40,7 +47,7 @@ function active(name: string): string {
  * Only targets that had this series in the last day: this Prometheus may watch others, too. A pod's
  * successor has its name, but another address, or none while it waits for a node or a volume. That
  * looks the same as a removal, so it counts only when no pod of a release is left, and for an hour.
- * A pod with a successor is not gone, even if an upgrade has added the label of its release.
+ * An upgrade may add the label of the release, and a pod may have other targets than its server.
  */
 function down(name: string, series: string): string {
   const known = `(last_over_time(${series}[1d]) or ${active(name)})`
@@ -48,10 +55,11 @@ function down(name: string, series: string): string {
   return (
     `up == 0 and on (job, instance) ${known} ` +
     `or up{pod!=""} == 0 and on (job, namespace, pod) ${known} ` +
+    `unless on (job, namespace, pod) ${series} ` +
     `or group by (${release}) (last_over_time(${series}[1h]) ` +
     'and on (job, instance) last_over_time(up{pod!=""}[1h]) ' +
     'unless on (job, namespace, pod) up) ' +
-    `unless on (${release}) up`
+    `unless on (${release}) (up or group by (job, namespace) (up))`
   )
 }
 
@@ -128,8 +136,10 @@ const RULES = [
     ...ofHealth(
       'NoMaster',
       'max by (cluster, node_id) (agena_replication_master) == 0 ' +
-        // The master of such a slave runs in another namespace or release.
+        // This Prometheus may not watch the master of such a slave.
         'unless on (cluster, node_id) agena_replication_master_connected == 1 ' +
+        `unless on (cluster, node_id) (${REMOTE_SLAVES} ` +
+        `and on ${ACROSS_RELEASES} agena_replication_master == 1) ` +
         `or max by (cluster, node_id) (${problems('NoMaster')}) ` +
         // Service discovery drops the targets of brokers that are gone.
         'or max by (cluster, node_id) (agena_namesrv_master_registered{cluster!=""}) == 0',
@@ -150,7 +160,8 @@ const RULES = [
     expression:
       'agena_replication_in_sync_replicas < agena_replication_total_replicas ' +
       'or agena_replication_in_sync_replicas < on (cluster, node_id) group_left () ' +
-      'count by (cluster, node_id) (agena_replication_master)',
+      `(${MEMBERS} + on ${ACROSS_RELEASES} group_left () ` +
+      `count by ${ACROSS_RELEASES} (${REMOTE_SLAVES}) or ${MEMBERS})`,
     duration: '5m',
     severity: 'warning',
     summary: `${BROKER} is under-replicated (in-sync replicas: {{ $value }})`,

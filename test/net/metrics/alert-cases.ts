@@ -39,6 +39,7 @@ const ON_FIRST = { ...ON_BROKER, instance: 'x:5557' }
 const FIRST = `{${BROKER}, instance="x:5557"}`
 const SECOND = `{${BROKER}, instance="y:5557"}`
 const IN_SYNC = `agena_replication_in_sync_replicas${FIRST}`
+const IN_SYNC_EAST = `agena_replication_in_sync_replicas{${BROKER}, namespace="east"}`
 const REPLICAS = `agena_replication_total_replicas${FIRST}`
 const TIER_LAG = `agena_tier_lag_seconds${FIRST}`
 const READY = `agena_ready${FIRST}`
@@ -63,6 +64,15 @@ function masters(first: string, second: string) {
   return {
     [`agena_replication_master${FIRST}`]: first,
     [`agena_replication_master${SECOND}`]: second,
+  }
+}
+
+/** A master and its slave. */
+function acrossNamespaces(master: string, connected: string) {
+  return {
+    [`agena_replication_master{${BROKER}, namespace="east"}`]: master,
+    [`agena_replication_master{${BROKER}, namespace="west"}`]: '0x20',
+    [`agena_replication_master_connected{${BROKER}, namespace="west"}`]: connected,
   }
 }
 
@@ -122,19 +132,61 @@ export const ALERT_CASES: readonly AlertCase[] = [
     },
     at: 10,
   },
+  // An upgrade that adds the label of the release, and removes a pod.
+  {
+    name: 'BrokerDown',
+    series: {
+      ...REPLACED_POD,
+      'up{job="agena", namespace="shop", pod="other", app_kubernetes_io_instance="mq"}': '_x3 1x20',
+    },
+    at: 10,
+  },
+  // A sidecar is down.
+  {
+    name: 'BrokerDown',
+    series: {
+      [`up{${POD}, instance="x:5557"}`]: '1x20',
+      [`rocketmq_broker_permission{${POD}, instance="x:5557"}`]: '6x20',
+      [`up{${POD}, instance="x:15090"}`]: '0x20',
+    },
+    at: 10,
+  },
+  { name: 'NoMaster', series: acrossNamespaces('1 stale', '1x20'), at: 5 },
+  { name: 'NoMaster', series: acrossNamespaces('1x20', '1 0x20'), at: 5 },
   {
     name: 'NoMaster',
-    series: {
-      [`agena_replication_master{${BROKER}, namespace="east"}`]: '1x20',
-      [`agena_replication_master{${BROKER}, namespace="west"}`]: '0x20',
-      [`agena_replication_master_connected{${BROKER}, namespace="west"}`]: '1x20',
-    },
+    series: acrossNamespaces('1 stale', '1 0x20'),
     at: 5,
+    summary: 'b has no master, so sends fail',
+    labels: { ...ON_BROKER, namespace: 'west' },
+  },
+  {
+    name: 'UnderReplicated',
+    series: { ...acrossNamespaces('1x20', '1x20'), [IN_SYNC_EAST]: '2 1x20' },
+    at: 10,
+    summary: 'b is under-replicated (in-sync replicas: 1)',
+    labels: { ...ON_BROKER, namespace: 'east' },
+  },
+  {
+    name: 'UnderReplicated',
+    series: { ...acrossNamespaces('1x20', '1x20'), [IN_SYNC_EAST]: '2x20' },
+    at: 10,
+  },
+  // Another release with the same names has lost its master.
+  {
+    name: 'UnderReplicated',
+    series: {
+      ...acrossNamespaces('1x20', '1 0x20'),
+      [`agena_replication_master{${BROKER}, namespace="west", instance="y:5557"}`]: '1 stale',
+      [IN_SYNC_EAST]: '1x20',
+    },
+    at: 10,
   },
   ...['namespace', 'app_kubernetes_io_instance'].map((release) => ({
     name: 'NoMaster',
     series: {
-      [`agena_replication_master{${BROKER}, ${release}="shop"}`]: '0x20',
+      [`agena_replication_master{${BROKER}, ${release}="shop"}`]: '1 0x20',
+      [`agena_replication_master_connected{${BROKER}, ${release}="shop"}`]: '_ 0x20',
       [`agena_replication_master{${BROKER}, ${release}="other"}`]: '1x20',
     },
     at: 5,
