@@ -36,11 +36,14 @@ const SAVE_AGAIN_MS = 5_000
 const CHECKPOINT_BYTES = 256 * MIB
 /** The time of a recovery grows with the number of messages. */
 const CHECKPOINT_EVENTS = 100_000
+/** A checkpoint syncs each written queue, so with many queues a library writes it less often. */
+const CHECKPOINT_EVENTS_PER_QUEUE = 1_000
 
 /** The parts of a threaded store that its streams use. */
 interface Store {
   readonly log: CommitLog
   readonly reads: StoreReader
+  readonly tails: readonly unknown[]
   readonly layout: { readonly work: string; readonly logFolders: readonly string[] }
   readonly progress: { whenFlushed(offset: number): Promise<void> }
   wantFlush(offset: number): void
@@ -80,6 +83,7 @@ export class StoreStreams extends LiveStreams {
   #saveAfterMs = 0
   #checkpointOffset: number
   #checkpointUnit = 0
+  #checkpointEvents = CHECKPOINT_EVENTS
   /** Grows whenever the records that a read has found may be gone. */
   #version = 0
   #isClosed = false
@@ -307,7 +311,11 @@ export class StoreStreams extends LiveStreams {
     const { isReady, units } = this
     const eventCount = isReady ? units.end - this.#checkpointUnit : 0
     const logBytes = writtenOffset - this.#checkpointOffset
-    if (logBytes < CHECKPOINT_BYTES && eventCount < CHECKPOINT_EVENTS) return
+    if (eventCount >= this.#checkpointEvents) {
+      const queueCount = this.table.hasColumns ? 0 : this.#store.tails.length
+      this.#checkpointEvents = Math.max(CHECKPOINT_EVENTS, queueCount * CHECKPOINT_EVENTS_PER_QUEUE)
+    }
+    if (logBytes < CHECKPOINT_BYTES && eventCount < this.#checkpointEvents) return
     this.#checkpointOffset = writtenOffset
     this.#checkpointUnit = units.end
     // The checkpoint covers only the flushed log.

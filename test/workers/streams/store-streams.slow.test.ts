@@ -1,7 +1,7 @@
 /** Goal: streams keep their events and their ends in a store with threads, on a real disk. */
 import { cpSync, linkSync, readdirSync, rmSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { silentLogger } from '../../../engine/base/logger.ts'
 import { MIB } from '../../../engine/base/units.ts'
 import { nodeFileSystem } from '../../../engine/file/node-file-system.ts'
@@ -10,10 +10,12 @@ import { lightNameOf } from '../../../engine/format/light-names.ts'
 import { messagesIn } from '../../../engine/format/stored-message.ts'
 import { copyOf } from '../../../engine/read/log-span.ts'
 import { openStore } from '../../../workers/index.ts'
+import { StoreThreads } from '../../../workers/jobs/store-threads.ts'
 import { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { flipByte } from '../../helpers/damage.ts'
 import { SteppedStore } from '../../helpers/stepped-store.ts'
 import { temporaryFolder } from '../../helpers/temporary-folder.ts'
+import { until } from '../../helpers/until.ts'
 
 const SMALL = { size: 'small', segmentBytes: 64 * 1024 } as const
 const topic = 'T'
@@ -93,6 +95,23 @@ test.each([
   )
   expect(await read(store, 'old', 3)).toEqual(['FOUND', 4, 'later'])
   if (isKept) expect(await read(store, 'busy', 1000)).toEqual(['FOUND', 1001, 'kept'])
+})
+
+test.each([
+  [1, 2],
+  [200, 1],
+])('250,000 events in %i topics ask for %i checkpoints', async (topicCount, checkpointCount) => {
+  using folder = temporaryFolder('streams')
+  await using store = await openStore(folder.path, { segmentBytes: 64 * MIB, index: false })
+  using asks = vi.spyOn(StoreThreads.prototype, 'askReput')
+  const events = Array.from({ length: 1000 }, (_, index) => {
+    return { topic: `T${index % topicCount}`, stream: 'one', body: '' }
+  })
+  for (let batch = 0; batch < 250; batch += 1) await store.appendBatch(events)
+  // Threads that start late get all requests at once.
+  const syncs = () => asks.mock.calls.filter(([{ kind }]) => kind === 'sync')
+  await until(() => syncs().length > 0)
+  expect(syncs()).toHaveLength(checkpointCount)
 })
 
 test('after a kill, a thread recovers a large log from its checkpoint on', async () => {
