@@ -52,7 +52,7 @@ const KEYED: PropertyDescriptorMap = {
   tags: derivedField('tags', (properties) => properties.get(PropertyName.TAGS)),
   toJSON: {
     value(this: KeyedMessage) {
-      return jsonOf(this)
+      return jsonOf(this, mapWithFields)
     },
   },
   [inspect.custom]: {
@@ -183,7 +183,7 @@ export class LazyRecord implements LogRecord {
   }
 
   toJSON(): object {
-    return jsonOf(withKeys(this.toMessage()))
+    return jsonOf(withKeys(this.toMessage()), Object.fromEntries)
   }
 
   [inspect.custom](): object {
@@ -285,11 +285,20 @@ function shownFieldsOf(message: KeyedMessage): KeyedMessage {
 }
 
 /** JSON has no form for a `Map`, so a program may have replaced it already. */
-function jsonOf(message: KeyedMessage): object {
+function jsonOf(
+  message: KeyedMessage,
+  convert: (properties: Map<string, string>) => object,
+): object {
   const fields = shownFieldsOf(message)
   const { properties } = fields
   if (!(properties instanceof Map)) return fields
-  return { ...fields, properties: Object.fromEntries(properties) }
+  return { ...fields, properties: convert(properties) }
+}
+
+/** JSON shows its fields, and the replacers of released programs still get a `Map`. */
+function mapWithFields(properties: Map<string, string>): object {
+  const fields = Object.getOwnPropertyDescriptors(Object.fromEntries(properties))
+  return Object.defineProperties(new Map(properties), fields)
 }
 
 function keysIn(properties: ReadonlyMap<string, string>): string[] {

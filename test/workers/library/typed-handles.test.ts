@@ -109,6 +109,16 @@ test("the JSON of a query's result has the properties that a program has given i
   }
 })
 
+test("a program's replacer gets the properties of a query's result as a Map", async () => {
+  using folder = temporaryFolder('typed')
+  await using store = await openStore(folder.path, OPTIONS)
+  await store.append({ topic: 'T', body: '1', keys: 'k', properties: { size: 'large' } })
+  const [found] = await store.query('T', 'k')
+  const text = JSON.stringify(found, (_, value) => (value instanceof Map ? [...value] : value))
+  expect(JSON.parse(text).properties).toEqual([...found!.properties])
+  expect(JSON.parse(JSON.stringify(found)).properties).toEqual({ KEYS: 'k', size: 'large' })
+})
+
 test("a query's result is appended again as it was edited", async () => {
   using folder = temporaryFolder('typed')
   await using store = await openStore(folder.path, OPTIONS)
