@@ -77,7 +77,8 @@ async function forget(brokerName: string, options: HealthArguments): Promise<voi
   await Promise.all(addresses.map(tell))
   if (responses.length > 0 && responses.every((one) => one.extFields.has(UNKNOWN_BROKER))) {
     process.stderr.write(
-      `nothing to forget: no broker named ${JSON.stringify(brokerName)} is known\n`,
+      `nothing to forget: no broker named ${JSON.stringify(brokerName)} is known\n` +
+        'brokers still remove that name from their topic layouts\n',
     )
   }
 }

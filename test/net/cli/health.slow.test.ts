@@ -89,7 +89,10 @@ test('a broker that has left is missed, also after a restart of the name server'
   await expect.poll(health, WAIT).toBe(missing)
   const forget = async (name: string) =>
     (await callAgena(['health', '-n', address, '--forget', name])).stderr
-  expect(await forget('log')).toBe('nothing to forget: no broker named "log" is known\n')
+  expect(await forget('log')).toBe(
+    'nothing to forget: no broker named "log" is known\n' +
+      'brokers still remove that name from their topic layouts\n',
+  )
   expect(await forget('orders')).toBe('')
   const absent = `127.0.0.1:${await freePort()}`
   expect(
