@@ -19,10 +19,9 @@ const starting = new Set<Worker>()
 /**
  * Decides on every thread without which the process can go on: V8 aborts the process if a new
  * thread finds no address space, as under `ulimit -v`.
- * @param spareBytes to leave for others
  */
-export function hasRoomForThread(spareBytes = 0): boolean {
-  return freeAddressSpace() >= (starting.size + 1) * THREAD_ADDRESS_BYTES + spareBytes
+export function hasRoomForThread(): boolean {
+  return freeAddressSpace() >= (starting.size + 1) * THREAD_ADDRESS_BYTES
 }
 
 /** @throws {StoreError} `STORE_WORKER_FAILED` unless {@link hasRoomForThread} */

@@ -8,7 +8,7 @@ import { statSync } from 'node:fs'
 import { StoreError } from '../../engine/base/errors.ts'
 import { performance } from '../../engine/base/real-timers.ts'
 import { hasRoomForThread } from '../../engine/base/supervised-thread.ts'
-import { GIB, MIB } from '../../engine/base/units.ts'
+import { MIB } from '../../engine/base/units.ts'
 import type { ColdRange } from '../../engine/file/cold-range.ts'
 import { fileAccess } from '../../engine/file/file-access.ts'
 import { loadedPages } from '../../engine/file/loaded-pages.ts'
@@ -27,8 +27,6 @@ const POOL_PERIOD_MS = 1_000
 const POOL_BUSY_MS = 200
 /** After the thread has failed or found no room, the pool does all loads for this long. */
 const PAUSE_MS = 10_000
-/** The thread only adds speed, so it leaves room for further segments and index files. */
-const SPARE_ADDRESS_BYTES = 4 * GIB
 
 /** Is told of work that may still use the files and mappings of a load after that has ended. */
 export type OnLingering = (work: Promise<unknown>) => void
@@ -144,7 +142,7 @@ export class Loader {
     }
     const isOccasional = period.count <= POOL_COUNT_MAX && period.bytes <= POOL_BYTES_MAX
     if (isOccasional && this.#pool.busyMs < POOL_BUSY_MS) return undefined
-    if (hasRoomForThread(SPARE_ADDRESS_BYTES)) return (this.#thread = new LoadThread(this.#script))
+    if (hasRoomForThread()) return (this.#thread = new LoadThread(this.#script))
     this.#pausedUntilMs = nowMs + PAUSE_MS
     return undefined
   }

@@ -90,6 +90,24 @@ test('a broker without address space for the scrub thread keeps running', async 
   expect((await server.stop()).exitCode).toBe(0)
 }, 60_000)
 
+test('a backlog gets its thread under a limit of the address space that has room', async () => {
+  using folder = temporaryFolder()
+  const module = join(folder.path, 'program.mjs')
+  const loader = new URL('../../../workers/read/loader.js', import.meta.url).href
+  const lines = [
+    "import { execFileSync } from 'node:child_process'",
+    "import { readFileSync } from 'node:fs'",
+    `import { loader } from ${JSON.stringify(loader)}`,
+    "const usedKib = /VmSize:\\s*(\\d+)/.exec(readFileSync('/proc/self/status', 'utf8'))[1]",
+    `const limit = '--as=' + (usedKib * ${KIB} + ${1024 * MIB})`,
+    "execFileSync('prlimit', ['--pid=' + process.pid, '--core=0', limit])",
+    "process.on('worker', () => console.log('thread'))",
+    `await loader.load([{ path: process.execPath, ranges: [0, ${8 * MIB}] }])`,
+  ]
+  writeFileSync(module, lines.join('\n'))
+  expect(await runAgena([], { module })).toMatchObject({ exitCode: 0, stdout: 'thread\n' })
+})
+
 test('without address space for another thread, reads work and other uses fail', async () => {
   using folder = temporaryFolder()
   const module = join(folder.path, 'program.mjs')
