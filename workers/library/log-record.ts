@@ -51,6 +51,8 @@ const KEYED: PropertyDescriptorMap = {
   keys: derivedField('keys', keysIn),
   tags: derivedField('tags', (properties) => properties.get(PropertyName.TAGS)),
   toJSON: {
+    configurable: true,
+    writable: true,
     value(this: KeyedMessage) {
       return jsonOf(this, mapWithFields)
     },
@@ -297,8 +299,21 @@ function jsonOf(
 
 /** JSON shows its fields, and the replacers of released programs still get a `Map`. */
 function mapWithFields(properties: Map<string, string>): object {
-  const fields = Object.getOwnPropertyDescriptors(Object.fromEntries(properties))
-  return Object.defineProperties(new Map(properties), fields)
+  const map = new Map(properties)
+  for (const [name, text] of properties) {
+    const member: unknown = Reflect.get(map, name)
+    Object.defineProperty(map, name, { value: fieldOver(member, text), enumerable: true })
+  }
+  return map
+}
+
+/** A property may be named like a method of `Map`, which a replacer still has to be able to call. */
+function fieldOver(member: unknown, text: string): unknown {
+  if (typeof member !== 'function') return text
+  function method(this: unknown, ...values: unknown[]): unknown {
+    return Reflect.apply(member as () => unknown, this, values)
+  }
+  return Object.assign(method, { toJSON: () => text })
 }
 
 function keysIn(properties: ReadonlyMap<string, string>): string[] {

@@ -119,6 +119,18 @@ test("a program's replacer gets the properties of a query's result as a Map", as
   expect(JSON.parse(JSON.stringify(found)).properties).toEqual({ KEYS: 'k', size: 'large' })
 })
 
+test("a query's result may have properties named like a Map's members, and its own JSON", async () => {
+  using folder = temporaryFolder('typed')
+  await using store = await openStore(folder.path, OPTIONS)
+  await store.append({ topic: 'T', body: '1', keys: 'k', properties: { entries: '3' } })
+  const [found] = await store.query('T', 'k')
+  const replacer = (_: string, value: unknown) =>
+    value instanceof Map ? [...value.entries()] : value
+  expect(JSON.parse(JSON.stringify(found, replacer)).properties).toEqual([...found!.properties])
+  expect(JSON.parse(JSON.stringify(found)).properties).toEqual({ KEYS: 'k', entries: '3' })
+  expect(JSON.stringify(Object.assign(found!, { toJSON: () => 'own' }))).toBe('"own"')
+})
+
 test("a query's result is appended again as it was edited", async () => {
   using folder = temporaryFolder('typed')
   await using store = await openStore(folder.path, OPTIONS)
