@@ -118,7 +118,8 @@ export class GrpcRoutes {
       throw this.namespaces.hidden(plainTopic, topic)
     }
     if (isNew && brokers.length === 0) throw topicNotFound(topic)
-    const live = brokers.filter(({ isAbsent }) => !isAbsent)
+    const masters = brokers.filter(({ isAbsent }) => !isAbsent)
+    const live = masters.length > 0 ? masters : await this.#actingSlaves(topic)
     if (live.length === 0) {
       throw new StatusError(Code.HA_NOT_AVAILABLE, `no master of topic ${topic} serves gRPC`)
     }
@@ -128,7 +129,7 @@ export class GrpcRoutes {
     return {
       mode: config.grpcRoutes === 'auto' ? ofStore : config.grpcRoutes,
       isHostCertified: tls.server?.files.covers(config.brokerIP1) === true,
-      brokers: needsOwnAddresses ? brokers : live,
+      brokers: needsOwnAddresses && masters.length > 0 ? brokers : live,
       absentNames: brokers.filter(({ isAbsent }) => isAbsent).map(({ name }) => name),
       messageTypes: acceptedTypesOf(layout),
       isFifo:
@@ -244,7 +245,7 @@ export class GrpcRoutes {
   }
 
   /** Undefined when no broker has the topic. A master knows its own queues before name servers. */
-  async #brokersOf(topic: string): Promise<FoundBroker[] | undefined> {
+  async #brokersOf(topic: string, withActing = false): Promise<FoundBroker[] | undefined> {
     const { config, isLeading, topics } = this.#parts
     const route = await this.#queues.route(topic, TIMEOUT_MS)
     if (route === undefined) this.#ports.delete(topic)
@@ -253,7 +254,9 @@ export class GrpcRoutes {
     const others = listed.filter((one) => !isOwn(one))
     const own = isLeading() ? topics.find(topic) : undefined
     if (own === undefined && others.length === 0) return undefined
-    const found = await Promise.all(others.map((data) => this.#otherBroker(topic, data, route!)))
+    const found = await Promise.all(
+      others.map((data) => this.#otherBroker(topic, data, route!, withActing)),
+    )
     if (own === undefined) return found.flat()
     // Only the name servers know of `wipeWritePerm`.
     const { perm: listedPerm } = listed.find(isOwn) ?? own.config
@@ -261,6 +264,12 @@ export class GrpcRoutes {
     const self = { name: config.brokerName, ...this.#ownPlace(), ...kindOf(own), isAbsent: false }
     const queues = { ...self, ...countsOf({ ...own.config, perm }) }
     return [...found.flat(), { queues, address: undefined }]
+  }
+
+  /** They deliver nothing by gRPC, but with their route a consumer starts, and waits for a master. */
+  async #actingSlaves(topic: string): Promise<TopicBroker[]> {
+    const found = (await this.#brokersOf(topic, true)) ?? []
+    return found.map(({ queues }) => queues).filter(({ lacksGrpc }) => !lacksGrpc)
   }
 
   #ownPlace(): Place & Pick<Port, 'replicas'> {
@@ -274,6 +283,7 @@ export class GrpcRoutes {
     topic: string,
     data: QueueData,
     route: TopicRouteData,
+    withActing: boolean,
   ): Promise<FoundBroker[]> {
     const address = addressOf(route, data.brokerName)
     if (address === undefined) return []
@@ -281,7 +291,7 @@ export class GrpcRoutes {
     const hasMaster = route.brokerDatas.some((one) => one.brokerAddrs.get(MASTER_ID) === address)
     if (told === undefined) return []
     const { isOff = false, isSlave = false, knows = [], ...port } = told
-    if ((!hasMaster || isSlave) && port.replicas.length === 0) return []
+    if ((!hasMaster || (isSlave && !withActing)) && port.replicas.length === 0) return []
     const place = { name: data.brokerName, host: parseAddress(address).host, ...port }
     const queues = { ...place, ...countsOf(data), isAbsent: false, lacksGrpc: told.port === 0 }
     return [{ queues, address, isOff, knows }]

@@ -205,6 +205,20 @@ test('no group moves while a slave acts for its master', async () => {
   expect(await acceptedAt(z)).toEqual(GROUPS_OF_B)
 })
 
+test('a consumer gets a route while only an acting slave has its topic', async () => {
+  const { address } = closeAfterTest(await NameServer.start({ port: 0, supportActingMaster: true }))
+  await using pair = new BrokerPair(address, ['enableSlaveActingMaster=true'])
+  await pair.startMaster()
+  await createTopic({ ask: pair.ask.bind(pair, 'master') }, 'FIFO', { topic })
+  const slave = await pair.startSlave()
+  await pair.inSync()
+  await pair.stop('master')
+  using client = new GrpcClient(slave.address)
+  const permissions = async () =>
+    (await client.route(topic)).messageQueues.map((one: { permission: string }) => one.permission)
+  await expect.poll(permissions).toEqual(Array(4).fill('READ'))
+})
+
 test("a store's copy in another cluster keeps the layout, but not the addresses", async () => {
   using folder = temporaryFolder()
   const { start } = await prepare(folder.path)
