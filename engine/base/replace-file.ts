@@ -1,5 +1,5 @@
 import { constants } from 'node:fs'
-import { copyFile, type FileHandle, mkdir, open, rename } from 'node:fs/promises'
+import { copyFile, type FileHandle, mkdir, open, rename, rm } from 'node:fs/promises'
 import { dirname, resolve } from 'node:path'
 import { systemErrorCode } from './errors.ts'
 import { FOLDER_SYNC_FLAGS, isFolderSyncMissing, outlastUse } from './windows-files.ts'
@@ -23,9 +23,15 @@ export async function replaceFile(
   const temporary = `${path}${TEMPORARY_SUFFIX}`
   // For a relative path in a deleted folder, Node.js would try for ever.
   await mkdir(resolve(dirname(path)), { recursive: true })
-  await writeSynced(temporary, contents, mode)
-  await keepBackup(path)
-  await outlastUse(() => rename(temporary, path))
+  try {
+    await writeSynced(temporary, contents, mode)
+    await keepBackup(path)
+    await outlastUse(() => rename(temporary, path))
+  } catch (error) {
+    // On a full disk, other files need its space. The first error says more than one of this step.
+    await Promise.allSettled([rm(temporary, { force: true })])
+    throw error
+  }
   // The new name is durable only after its folder is synced.
   await syncFolder(dirname(path))
 }

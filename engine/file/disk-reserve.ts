@@ -22,6 +22,8 @@ const FILE_BYTES_MAX = 4 * MIB
 
 /** Number of files that each kind of work leaves for more important work. */
 const FILES_LEFT = {
+  /** What returns by itself. */
+  none: NAMES.length,
   /** Queues and index, which can be built later. */
   building: 4,
   /** Positions, tables and the checkpoint. */

@@ -232,6 +232,7 @@ export const STORE_FILES = {
     kind: 'progress',
     content: 'the lite topics to which clients subscribe',
     ifLost: 'read from its `.bak`, or clients repeat them',
+    reserve: 'none',
     isInBackup: false,
     isInTier: false,
     withNewLog: 'kept',

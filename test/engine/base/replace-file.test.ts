@@ -45,6 +45,14 @@ test('a failed write leaves the old content', async () => {
   expect(await readFile(path, 'utf8')).toBe('one')
 })
 
+test('a failed replacement leaves no temporary file, which would keep a disk full', async () => {
+  const path = join(folder, 'file.json')
+  await replaceFile(path, 'one')
+  await mkdir(`${path}.bak`)
+  await expect(replaceFile(path, 'two')).rejects.toThrow(/file\.json\.bak/)
+  expect((await readdir(folder)).sort()).toEqual(['file.json', 'file.json.bak'])
+})
+
 test('it ends when the current folder was deleted', async () => {
   const before = process.cwd()
   const gone = join(folder, 'gone')
