@@ -5,7 +5,7 @@
 import { describeError } from '../../../engine/base/errors.ts'
 import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
-import { nextTurn } from '../../../engine/base/real-timers.ts'
+import { nextTurn, performance } from '../../../engine/base/real-timers.ts'
 import { SerialTasks } from '../../../engine/base/serial-tasks.ts'
 import { encodeHeaderFields } from '../../protocol/header-table.ts'
 import { decodeBody } from '../../protocol/json-shape.ts'
@@ -21,6 +21,8 @@ import { isReadablePermission } from '../topics/permission.ts'
 const ROUTE_TIMEOUT_MS = 3_000
 /** Callers that get more queues take turns, or many of them would stall the event loop. */
 const AT_ONCE_COUNT_MAX = 256
+/** How often the first name server is tried while another one is asked instead. */
+const PROBE_MS = 10_000
 
 export interface TopicQueuesParts {
   readonly nameServers: ServerList
@@ -37,6 +39,8 @@ export class TopicQueues {
   readonly #log: LimitedLogger
   /** The name server that is asked first: one that hangs would delay every route. */
   #responder: string | undefined
+  /** By `performance.now()`. */
+  #probeAtMs = 0
 
   constructor(parts: TopicQueuesParts, { hasDownShards = false } = {}) {
     this.#hasDownShards = hasDownShards
@@ -63,19 +67,40 @@ export class TopicQueues {
   async route(topic: string, timeoutMs = ROUTE_TIMEOUT_MS): Promise<TopicRouteData | undefined> {
     const { addresses } = this.#parts.nameServers
     const first = Math.max(0, addresses.indexOf(this.#responder ?? ''))
+    if (first > 0) void this.#probe(addresses[0]!, topic)
     for (const address of [...addresses.slice(first), ...addresses.slice(0, first)]) {
       try {
         const route = await this.#ask(address, topic, timeoutMs)
-        this.#responder = address
+        if (address !== addresses[first]) {
+          this.#responder = address
+          this.#probeAtMs = performance.now() + PROBE_MS
+        }
         if (route === undefined) this.#known.delete(topic)
         else this.#known.set(topic, route)
         return route
       } catch (error) {
         // Ask the next name server.
-        this.#log.warn(address, `no route of ${topic} from ${address}: ${describeError(error)}`)
+        this.#warn(address, topic, error)
       }
     }
     return this.#known.get(topic)
+  }
+
+  /** Returns to the first name server, so that all brokers take their routes from the same one. */
+  async #probe(address: string, topic: string): Promise<void> {
+    if (performance.now() < this.#probeAtMs) return
+    this.#probeAtMs = performance.now() + PROBE_MS
+    try {
+      // One that has just started does not know the topic until its brokers have registered.
+      const isKnown = (await this.#ask(address, topic, ROUTE_TIMEOUT_MS)) !== undefined
+      if (isKnown || !this.#known.has(topic)) this.#responder = address
+    } catch (error) {
+      this.#warn(address, topic, error)
+    }
+  }
+
+  #warn(address: string, topic: string, error: unknown): void {
+    this.#log.warn(address, `no route of ${topic} from ${address}: ${describeError(error)}`)
   }
 
   async #ask(

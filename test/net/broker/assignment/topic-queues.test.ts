@@ -1,5 +1,7 @@
 /** Goal: a name server that fails delays one route, and gets one line in the log. */
 import { expect, test, vi } from 'vitest'
+import { deferred } from '../../../../engine/base/deferred.ts'
+import { nextTurn, performance } from '../../../../engine/base/real-timers.ts'
 import { TopicQueues } from '../../../../net/broker/assignment/topic-queues.ts'
 import { silentLogger } from '../../../../net/client/index.ts'
 import { ResponseCode } from '../../../../net/protocol/response-code.ts'
@@ -8,7 +10,7 @@ import { ServerList } from '../../../../net/remoting/server-list.ts'
 
 const [A, B] = ['127.0.0.1:1', '127.0.0.1:2']
 
-test('the name server that has responded last is asked first', async () => {
+test('after a failure, the next name server is asked first', async () => {
   const asked: string[] = []
   const warn = vi.fn<(message: string) => void>()
   let failing: readonly string[] = []
@@ -31,4 +33,34 @@ test('the name server that has responded last is asked first', async () => {
   expect(await askedWithout(B)).toEqual([B, A])
   expect(await askedWithout(B)).toEqual([A])
   expect(warn).toHaveBeenCalledTimes(2)
+})
+
+test('the first name server is asked again when it is back, and delays nobody before', async () => {
+  let nowMs = 0
+  using _ = vi.spyOn(performance, 'now').mockImplementation(() => nowMs)
+  const asked: string[] = []
+  let ofFirst: () => Promise<unknown> = () => Promise.reject(new Error('no response'))
+  const invoke = async (address: string, request: RemotingCommand) => {
+    asked.push(address)
+    if (address === A) await ofFirst()
+    return createResponse(request, ResponseCode.TOPIC_NOT_EXIST)
+  }
+  const nameServers = new ServerList(() => [A, B])
+  const queues = new TopicQueues({ nameServers, client: { invoke }, logger: silentLogger })
+  const askedAt = async (atMs: number) => {
+    nowMs = atMs
+    await queues.route('T')
+    await nextTurn()
+    return asked.splice(0)
+  }
+  expect(await askedAt(0)).toEqual([A, B])
+  expect(await askedAt(1_000)).toEqual([B])
+  expect(await askedAt(10_000)).toEqual([A, B])
+  const hanging = deferred<void>()
+  ofFirst = () => hanging.promise
+  expect(await askedAt(20_000)).toEqual([A, B])
+  expect(await askedAt(20_001)).toEqual([B])
+  hanging.resolve()
+  await nextTurn()
+  expect(await askedAt(20_002)).toEqual([A])
 })
