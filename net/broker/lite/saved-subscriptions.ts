@@ -107,9 +107,11 @@ export class SavedSubscriptions extends SavedMap<Entry> implements ReplicatedTab
     this.#put(clientKey, at, entry)
   }
 
-  override save(): Promise<boolean> {
+  /** A failure is only logged: it must not stall the replication of the other tables. */
+  override async save(): Promise<boolean> {
     this.#hasRemovals = false
-    return super.save()
+    await super.save()
+    return true
   }
 
   #put(clientKey: string, at: number, entry: Entry): void {

@@ -1,5 +1,5 @@
 /** Goal: saved subscriptions cost a broker little, and never its start. */
-import { writeFileSync } from 'node:fs'
+import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { silentLogger } from '../../../../engine/base/logger.ts'
@@ -58,4 +58,15 @@ test('corrupt files count as missing, and are replaced', async () => {
   expect(await new SavedSubscriptions(folder.path, logger).save()).toBe(true)
   expect(new SavedSubscriptions(folder.path, logger).takeAll().size).toBe(0)
   expect(warnings).toEqual([expect.stringContaining('the table begins empty')])
+})
+
+test("a failed save is logged, and does not stall a replica's other tables", async () => {
+  using folder = temporaryFolder('subscriptions')
+  const errors: string[] = []
+  const logger = { ...silentLogger, error: (line: string) => void errors.push(line) }
+  const table = new SavedSubscriptions(folder.path, logger)
+  mkdirSync(join(folder.path, 'lite-subscriptions.json.tmp'))
+  fill(table, KEY, 1)
+  expect(await table.save()).toBe(true)
+  expect(errors).toEqual([expect.stringContaining('cannot save')])
 })
