@@ -67,6 +67,8 @@ export interface Layout extends TopicKind, Pick<Route, 'needsOwnAddresses'> {
   readonly isNew: boolean
   /** The same with the brokers that serve no gRPC. */
   readonly allBrokers: readonly BrokerQueues[]
+  /** They deliver nothing by gRPC. A route has them, so that consumers resume with the master. */
+  readonly actingSlaves: readonly BrokerQueues[]
 }
 
 /** This broker's gRPC port. */
@@ -119,7 +121,7 @@ export class GrpcRoutes {
     }
     if (isNew && brokers.length === 0) throw topicNotFound(topic)
     const masters = brokers.filter(({ isAbsent }) => !isAbsent)
-    const live = masters.length > 0 ? masters : await this.#actingSlaves(topic)
+    const live = [...masters, ...layout.actingSlaves]
     if (live.length === 0) {
       throw new StatusError(Code.HA_NOT_AVAILABLE, `no master of topic ${topic} serves gRPC`)
     }
@@ -145,7 +147,8 @@ export class GrpcRoutes {
 
   async layoutOf(topic: string): Promise<Layout> {
     const existing = await this.#placedBrokers(topic, kindOf(this.#parts.topics.find(topic)))
-    const allBrokers = existing ?? (await this.#creators())
+    const allBrokers = existing?.filter(({ isActing }) => !isActing) ?? (await this.#creators())
+    const actingSlaves = existing?.filter(({ isActing, lacksGrpc }) => isActing && !lacksGrpc) ?? []
     allBrokers.sort((left, right) => (left.name < right.name ? -1 : 1))
     const brokers = allBrokers.filter(({ lacksGrpc }) => !lacksGrpc)
     const kinds = brokers.filter(({ isAbsent, type }) => !isAbsent || type !== undefined)
@@ -155,7 +158,8 @@ export class GrpcRoutes {
       routesGroups: kinds.length > 0 && kinds.every(({ routesGroups }) => routesGroups),
     }
     const needsOwnAddresses = brokers.length > 1 && hasGroups(kind) && !kind.routesGroups
-    return { ...kind, brokers, allBrokers, isNew: existing === undefined, needsOwnAddresses }
+    const isNew = existing === undefined
+    return { ...kind, brokers, allBrokers, actingSlaves, isNew, needsOwnAddresses }
   }
 
   #warnOfClientRouting(topic: string): void {
@@ -175,12 +179,14 @@ export class GrpcRoutes {
       this.#brokersOf(topic),
       this.#allQueues.route(topic, TIMEOUT_MS),
     ])
-    const live = found?.map(({ queues }) => queues) ?? []
-    const kept =
-      topic === AUTO_CREATE_TOPIC ? [] : await this.#own.layouts.update(topic, found ?? [])
+    const masters = found?.filter(({ queues }) => !queues.isActing) ?? []
+    const acting = found?.map(({ queues }) => queues).filter(({ isActing }) => isActing) ?? []
+    const live = masters.map(({ queues }) => queues)
+    const kept = topic === AUTO_CREATE_TOPIC ? [] : await this.#own.layouts.update(topic, masters)
     if (found === undefined && kept.length === 0) return undefined
     const known = union(kept, live)
-    return this.#withShards(topic, [...known, ...this.#unreached(topic, listed, known)])
+    const placed = this.#withShards(topic, [...known, ...this.#unreached(topic, listed, known)])
+    return [...placed, ...acting]
   }
 
   /** Shards share a topic, also before the name servers have heard that from all of them. */
@@ -232,7 +238,7 @@ export class GrpcRoutes {
   async #creators(): Promise<TopicBroker[]> {
     if (!this.#parts.config.autoCreateTopicEnable) return []
     const placed = (await this.#placedBrokers(AUTO_CREATE_TOPIC, UNKNOWN_KIND)) ?? []
-    const brokers = placed.filter(({ lacksGrpc }) => !lacksGrpc)
+    const brokers = placed.filter(({ isActing, lacksGrpc }) => !isActing && !lacksGrpc)
     // Separate brokers create it one by one, and each would move its message groups.
     const routesGroups = brokers.every((one) => this.#isShard(one))
     return brokers.map((queues) => ({
@@ -245,7 +251,7 @@ export class GrpcRoutes {
   }
 
   /** Undefined when no broker has the topic. A master knows its own queues before name servers. */
-  async #brokersOf(topic: string, withActing = false): Promise<FoundBroker[] | undefined> {
+  async #brokersOf(topic: string): Promise<FoundBroker[] | undefined> {
     const { config, isLeading, topics } = this.#parts
     const route = await this.#queues.route(topic, TIMEOUT_MS)
     if (route === undefined) this.#ports.delete(topic)
@@ -254,9 +260,7 @@ export class GrpcRoutes {
     const others = listed.filter((one) => !isOwn(one))
     const own = isLeading() ? topics.find(topic) : undefined
     if (own === undefined && others.length === 0) return undefined
-    const found = await Promise.all(
-      others.map((data) => this.#otherBroker(topic, data, route!, withActing)),
-    )
+    const found = await Promise.all(others.map((data) => this.#otherBroker(topic, data, route!)))
     if (own === undefined) return found.flat()
     // Only the name servers know of `wipeWritePerm`.
     const { perm: listedPerm } = listed.find(isOwn) ?? own.config
@@ -264,12 +268,6 @@ export class GrpcRoutes {
     const self = { name: config.brokerName, ...this.#ownPlace(), ...kindOf(own), isAbsent: false }
     const queues = { ...self, ...countsOf({ ...own.config, perm }) }
     return [...found.flat(), { queues, address: undefined }]
-  }
-
-  /** They deliver nothing by gRPC, but with their route a consumer starts, and waits for a master. */
-  async #actingSlaves(topic: string): Promise<TopicBroker[]> {
-    const found = (await this.#brokersOf(topic, true)) ?? []
-    return found.map(({ queues }) => queues).filter(({ lacksGrpc }) => !lacksGrpc)
   }
 
   #ownPlace(): Place & Pick<Port, 'replicas'> {
@@ -283,7 +281,6 @@ export class GrpcRoutes {
     topic: string,
     data: QueueData,
     route: TopicRouteData,
-    withActing: boolean,
   ): Promise<FoundBroker[]> {
     const address = addressOf(route, data.brokerName)
     if (address === undefined) return []
@@ -291,10 +288,12 @@ export class GrpcRoutes {
     const hasMaster = route.brokerDatas.some((one) => one.brokerAddrs.get(MASTER_ID) === address)
     if (told === undefined) return []
     const { isOff = false, isSlave = false, knows = [], ...port } = told
-    if ((!hasMaster || (isSlave && !withActing)) && port.replicas.length === 0) return []
+    const isElected = port.replicas.length > 0
+    if (!hasMaster && !isElected) return []
     const place = { name: data.brokerName, host: parseAddress(address).host, ...port }
     const queues = { ...place, ...countsOf(data), isAbsent: false, lacksGrpc: told.port === 0 }
-    return [{ queues, address, isOff, knows }]
+    const isActing = isSlave && !isElected
+    return [{ queues: isActing ? { ...queues, isActing } : queues, address, isOff, knows }]
   }
 
   #portOf(topic: string, address: string, route: TopicRouteData): KnownPort['port'] {

@@ -14,7 +14,8 @@ import {
   revised,
   type Sighting,
 } from '../../protocol/group-homes.ts'
-import { encodeHeaderFields } from '../../protocol/header-table.ts'
+import { GetGrpcPortRequestHeader, GetGrpcPortResponseHeader } from '../../protocol/grpc-port.ts'
+import { decodeHeader, encodeHeaderFields } from '../../protocol/header-table.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { GetTopicConfigRequestHeader } from '../../protocol/topic-config.ts'
@@ -28,10 +29,17 @@ import { hasGroups, kindOf, type TopicKind } from './message-types.ts'
 import { RollCalls } from './roll-calls.ts'
 
 const TIMEOUT_MS = 500
+/** With access control, a broker denies the requests that it does not know. */
+const UNKNOWN_REQUEST: readonly number[] = [
+  ResponseCode.REQUEST_CODE_NOT_SUPPORTED,
+  ResponseCode.NO_PERMISSION,
+]
 
 export interface TopicBroker extends BrokerQueues, TopicKind {
   /** Only senders of the remoting protocol count it. */
   readonly lacksGrpc?: boolean
+  /** A slave that acts for its master, which counts as down in a layout. */
+  readonly isActing?: boolean
 }
 
 export interface FoundBroker {
@@ -187,15 +195,30 @@ export class TopicLayouts extends SavedMap<TopicLayout> implements ReplicatedTab
     const isListed = member.isShard || masters.has(name)
     // Another broker may have got its address.
     if (!isListed && [this.#address, ...masters.values()].includes(address)) return 'absent'
-    const extFields = encodeHeaderFields(GetTopicConfigRequestHeader, { topic })
-    const request = createRequest(RequestCode.GET_TOPIC_CONFIG, { extFields })
-    return this.#parts.client.invoke(address, request, TIMEOUT_MS).then(
-      ({ code }) => {
-        if (code === ResponseCode.TOPIC_NOT_EXIST && isListed) return 'left'
-        return code === ResponseCode.SUCCESS && address === member.address ? 'running' : 'absent'
+    return this.#hasTopic(address, topic).then(
+      (hasTopic) => {
+        if (hasTopic === false && isListed) return 'left'
+        return hasTopic === true && address === member.address ? 'running' : 'absent'
       },
       () => 'absent',
     )
+  }
+
+  /** @returns undefined if that broker cannot tell now */
+  async #hasTopic(address: string, topic: string): Promise<boolean | undefined> {
+    const ask = (code: number, extFields: Map<string, string>) =>
+      this.#parts.client.invoke(address, createRequest(code, { extFields }), TIMEOUT_MS)
+    const ofConfig = encodeHeaderFields(GetTopicConfigRequestHeader, { topic })
+    const { code } = await ask(RequestCode.GET_TOPIC_CONFIG, ofConfig)
+    if (code === ResponseCode.SUCCESS) return true
+    if (code === ResponseCode.TOPIC_NOT_EXIST) return false
+    if (code !== ResponseCode.NO_PERMISSION) return undefined
+    // This needs no credentials. RocketMQ does not know it, so the name servers' route counts.
+    const ofPort = encodeHeaderFields(GetGrpcPortRequestHeader, { topic, isEcho: true })
+    const told = await ask(RequestCode.GET_GRPC_PORT, ofPort)
+    if (told.code !== ResponseCode.SUCCESS)
+      return UNKNOWN_REQUEST.includes(told.code) ? false : undefined
+    return decodeHeader(GetGrpcPortResponseHeader, told.extFields).type !== undefined
   }
 
   #removeLeavers(): void {

@@ -100,7 +100,7 @@ async function subscribeElsewhere(
   const names = { topic: nameOf(topic), plainTopic: topic?.name ?? '', group: nameOf(group) }
   const { absentNames = [], brokers } = await broker.route(caller, names)
   const others = brokers.filter(
-    ({ isAbsent, name }) => !isAbsent && (name !== cluster.ownName || !cluster.isLeading()),
+    ({ name }) => !absentNames.includes(name) && (name !== cluster.ownName || !cluster.isLeading()),
   )
   const mayFollow = isPartial(request) && request.offsetOption === null
   const statuses: Status[] = []

@@ -70,6 +70,11 @@ async function acceptedAt({ server }: RunningStandalone, name = topic): Promise<
   return GROUPS.filter((_, at) => sent[at].status.code === 'OK')
 }
 
+async function permissionsAt(client: GrpcClient): Promise<string[]> {
+  const { messageQueues } = await client.route(topic)
+  return messageQueues.map((one: { permission: string }) => one.permission).sort()
+}
+
 test('the layout of a quiet topic outlasts a restart, until the absence is too long', async () => {
   using folder = temporaryFolder()
   const { start, saved } = await prepare(folder.path)
@@ -101,6 +106,37 @@ test('a broker that returns as RocketMQ leaves like one that stays down', async 
   expect(await layout()).toContain('"brokers":{"a"')
   await b.server.broker.configure({ grpcAbsentBrokerMs: 1 })
   await expect.poll(layout).toContain('"brokers":{}')
+})
+
+test.each([
+  ['Agena', [RequestCode.GET_TOPIC_CONFIG]],
+  ['RocketMQ', [RequestCode.GET_TOPIC_CONFIG, RequestCode.GET_GRPC_PORT]],
+] as [string, number[]][])('%s with access control leaves with its topic', async (kind, denied) => {
+  using folder = temporaryFolder()
+  const settings = {
+    enableLmq: true,
+    autoCreateTopicEnable: false,
+    grpcServerEnable: kind === 'Agena',
+  }
+  const { nameServer, start } = await prepare(folder.path, 'LITE', settings)
+  rmSync(join(folder.path, 'a'), { recursive: true })
+  // oxlint-disable-next-line typescript/unbound-method -- the mock calls it with its receiver
+  const { invoke } = RemotingClient.prototype
+  using spy = vi.spyOn(RemotingClient.prototype, 'invoke')
+  spy.mockImplementation(async function (this: RemotingClient, address, request, ...rest) {
+    if (!denied.includes(request.code)) return invoke.call(this, address, request, ...rest)
+    return createResponse(request, ResponseCode.NO_PERMISSION)
+  })
+  await using _a = await start('a')
+  await using _b = await start('b')
+  const options = { nameServers: [nameServer], logger: silentLogger }
+  const homes = async () => {
+    await using producer = await Producer.start({ ...options, group: 'g' })
+    const sends = GROUPS.map((liteTopic) => producer.send({ topic, liteTopic, body: 'body' }))
+    const results = await Promise.allSettled(sends)
+    return results.map((one) => one.status === 'fulfilled' && one.value.queue.brokerName)
+  }
+  await expect.poll(homes).toEqual(GROUPS.map(() => 'b'))
 })
 
 test('if nobody knows a layout, running brokers take all groups, with one warning', async () => {
@@ -201,7 +237,10 @@ test('no group moves while a slave acts for its master', async () => {
   expect(await acceptedAt(z)).toEqual(GROUPS)
   await pair.stop('master')
   using client = new GrpcClient(z.server.grpcAddress)
-  await expect.poll(async () => (await client.route(topic)).messageQueues).toHaveLength(4)
+  // With the slave's queues, consumers resume as soon as the master is back.
+  await expect
+    .poll(() => permissionsAt(client))
+    .toEqual([...Array(4).fill('READ'), ...Array(4).fill('READ_WRITE')])
   expect(await acceptedAt(z)).toEqual(GROUPS_OF_B)
 })
 
@@ -214,9 +253,7 @@ test('a consumer gets a route while only an acting slave has its topic', async (
   await pair.inSync()
   await pair.stop('master')
   using client = new GrpcClient(slave.address)
-  const permissions = async () =>
-    (await client.route(topic)).messageQueues.map((one: { permission: string }) => one.permission)
-  await expect.poll(permissions).toEqual(Array(4).fill('READ'))
+  await expect.poll(() => permissionsAt(client)).toEqual(Array(4).fill('READ'))
 })
 
 test("a store's copy in another cluster keeps the layout, but not the addresses", async () => {
