@@ -20,7 +20,7 @@ import { withCleanup } from './cleanup.ts'
 import { Findings } from './findings.ts'
 import { describeHost } from './host/host-description.ts'
 import { measureHostLimits } from './host/host-limits.ts'
-import { type SlowPath, slowPathsOf } from './host/slow-paths.ts'
+import { type SlowPath, slowPathsOrWarn } from './host/slow-paths.ts'
 import { Recorder } from './recorder.ts'
 import { htmlPage } from './report/html-page.ts'
 import { reportText } from './report/report.ts'
@@ -67,7 +67,7 @@ export async function runBenchmark(options: RunOptions): Promise<void> {
     await withCleanup((cleanup) => {
       const directory = mkdtempSync(join(options.data, '.agena-bench-'))
       cleanup.add(() => rmSync(directory, { recursive: true, force: true }))
-      ownSlowPaths = slowPathsOf(directory)
+      ownSlowPaths = slowPathsOrWarn(directory, warn)
       const generatorCount = options.generators ?? generatorCountOf(options, about.host.cores)
       const run = { options, directory, generatorCount, recorder, findings, cleanup, warn }
       return measure(run, workload)

@@ -1,6 +1,7 @@
 /** Tries the calls that make a broker faster where a host has them. */
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
+import { describeError } from '../../../../engine/base/errors.ts'
 import { isAddressSpaceLimited } from '../../../../engine/base/host.ts'
 import { MIB, PAGE_BYTES } from '../../../../engine/base/units.ts'
 import { fileAccess, whyPortable } from '../../../../engine/file/file-access.ts'
@@ -38,6 +39,19 @@ const SLOW_PATHS = {
     remedy: 'Use Linux 6.15 or later. Docker allows the call only with CAP_SYS_PTRACE.',
   },
 } as const
+
+/** A run against a remote broker must not fail for a local folder that cannot map files. */
+export function slowPathsOrWarn(
+  directory: string,
+  warn: (text: string) => void,
+): SlowPath[] | undefined {
+  try {
+    return slowPathsOf(directory)
+  } catch (error) {
+    warn(`The fast paths of this host are unknown: ${describeError(error)}`)
+    return undefined
+  }
+}
 
 /** @param directory on the file system of the store */
 export function slowPathsOf(directory: string): SlowPath[] {
