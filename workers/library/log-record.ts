@@ -307,7 +307,7 @@ function mapWithFields(properties: Map<string, string>): object {
   return map
 }
 
-/** A property may be named like a method of `Map`, which a replacer still has to be able to call. */
+/** A property may be named like a method of `Map`, which a replacer may still call. */
 function fieldOver(member: unknown, text: string): unknown {
   if (typeof member !== 'function') return text
   function method(this: unknown, ...values: unknown[]): unknown {

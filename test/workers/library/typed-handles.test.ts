@@ -119,7 +119,7 @@ test("a program's replacer gets the properties of a query's result as a Map", as
   expect(JSON.parse(JSON.stringify(found)).properties).toEqual({ KEYS: 'k', size: 'large' })
 })
 
-test("a query's result may have properties named like a Map's members, and its own JSON", async () => {
+test("a query's result may have properties named like a Map's methods, and own JSON", async () => {
   using folder = temporaryFolder('typed')
   await using store = await openStore(folder.path, OPTIONS)
   await store.append({ topic: 'T', body: '1', keys: 'k', properties: { entries: '3' } })
