@@ -38,6 +38,7 @@ export class LoopDisk implements Disposable {
   readonly #pool = join(realpathSync(this.#folder.path), 'pool')
   readonly #image = join(this.#pool, 'image')
   readonly path = join(this.#pool, '../disk')
+  #isPoolCut = false
 
   constructor(format: Format) {
     try {
@@ -52,7 +53,14 @@ export class LoopDisk implements Disposable {
   /** Nothing more reaches the device, as after a power loss. */
   cut(): void {
     this.#assertOwn()
-    run('xfs_io', '-x', '-c', 'shutdown', this.path)
+    try {
+      shutDown(this.path)
+    } catch (error) {
+      // On Linux 6.18, btrfs has no such call. The pool then takes its device away.
+      if (!String(error).includes('Inappropriate ioctl')) throw error
+      shutDown(this.#pool)
+      this.#isPoolCut = true
+    }
   }
 
   /** Each write to the device fails, until {@link remount}. */
@@ -95,6 +103,11 @@ export class LoopDisk implements Disposable {
   remount(): void {
     this.#assertOwn()
     run('umount', this.path)
+    if (this.#isPoolCut) {
+      run('umount', this.#pool)
+      run('mount', '-o', 'loop', `${this.#pool}.image`, this.#pool)
+      this.#isPoolCut = false
+    }
     run('chattr', '-i', this.#image)
     run('mount', '-o', 'loop', this.#image, this.path)
   }
@@ -116,6 +129,10 @@ export class LoopDisk implements Disposable {
       if (!isOwn) throw new Error(`${path} is not on ${image}`)
     }
   }
+}
+
+function shutDown(path: string): void {
+  run('xfs_io', '-x', '-c', 'shutdown', path)
 }
 
 function mountNew(image: string, format: Format, megabytes: number, path: string): void {
