@@ -2,6 +2,7 @@
  * Code 16 (NO_PERMISSION) also stands for a read-only topic, a protected setting or a duplicate
  * user. Only the remark tells whether other credentials would help.
  */
+import { ResponseCode } from './response-code.ts'
 
 /** Remarks of Agena, RocketMQ 5 and RocketMQ 4, in this order. */
 const AUTHENTICATION = [
@@ -19,4 +20,9 @@ const AUTHORIZATION = [
 export function accessFailureIn(text: string): 'authentication' | 'authorization' | undefined {
   if (AUTHENTICATION.some((remark) => remark.test(text))) return 'authentication'
   return AUTHORIZATION.some((remark) => remark.test(text)) ? 'authorization' : undefined
+}
+
+/** With access control, a broker denies the requests that it does not know. */
+export function mayBeUnknownRequest(code: number | undefined): boolean {
+  return code === ResponseCode.REQUEST_CODE_NOT_SUPPORTED || code === ResponseCode.NO_PERMISSION
 }

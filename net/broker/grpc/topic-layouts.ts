@@ -5,6 +5,7 @@
 import { join } from 'node:path'
 import { performance, systemClock } from '../../../engine/base/real-timers.ts'
 import type { BrokerQueues } from '../../grpc/operations.ts'
+import { mayBeUnknownRequest } from '../../protocol/access-failure.ts'
 import {
   type Findings,
   informed,
@@ -29,11 +30,6 @@ import { hasGroups, kindOf, type TopicKind } from './message-types.ts'
 import { RollCalls } from './roll-calls.ts'
 
 const TIMEOUT_MS = 500
-/** With access control, a broker denies the requests that it does not know. */
-const UNKNOWN_REQUEST: readonly number[] = [
-  ResponseCode.REQUEST_CODE_NOT_SUPPORTED,
-  ResponseCode.NO_PERMISSION,
-]
 
 export interface TopicBroker extends BrokerQueues, TopicKind {
   /** Only senders of the remoting protocol count it. */
@@ -217,7 +213,7 @@ export class TopicLayouts extends SavedMap<TopicLayout> implements ReplicatedTab
     const ofPort = encodeHeaderFields(GetGrpcPortRequestHeader, { topic, isEcho: true })
     const told = await ask(RequestCode.GET_GRPC_PORT, ofPort)
     if (told.code !== ResponseCode.SUCCESS)
-      return UNKNOWN_REQUEST.includes(told.code) ? false : undefined
+      return mayBeUnknownRequest(told.code) ? false : undefined
     return decodeHeader(GetGrpcPortResponseHeader, told.extFields).type !== undefined
   }
 

@@ -5,10 +5,10 @@
 import { describeError } from '../../../engine/base/errors.ts'
 import { performance } from '../../../engine/base/real-timers.ts'
 import { within } from '../../../engine/base/within.ts'
+import { mayBeUnknownRequest } from '../../protocol/access-failure.ts'
 import { encodeHeaderFields } from '../../protocol/header-table.ts'
 import { decodeBody } from '../../protocol/json-shape.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
-import { ResponseCode } from '../../protocol/response-code.ts'
 import { GetGroupHomesRequestHeader, GroupHomes } from '../../protocol/topic-layout.ts'
 import { MASTER_ID } from '../../protocol/topic-route.ts'
 import { createRequest } from '../../remoting/remoting-command.ts'
@@ -110,8 +110,6 @@ export class TopicHomes {
   }
 }
 
-/** With access control, a broker denies the requests that it does not know. */
 function isUnsupported(error: unknown): boolean {
-  const code = error instanceof ClientError ? error.responseCode : undefined
-  return code === ResponseCode.REQUEST_CODE_NOT_SUPPORTED || code === ResponseCode.NO_PERMISSION
+  return error instanceof ClientError && mayBeUnknownRequest(error.responseCode)
 }
