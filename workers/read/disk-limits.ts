@@ -91,6 +91,7 @@ export class DiskLimits {
   #hasFailed = false
   #isRateConfirmed = false
   #isBandwidthEstimated = false
+  #followsLarge = false
   #sum = new Sum()
 
   /** Like {@link isFast}, but an expired sample still counts. */
@@ -119,6 +120,7 @@ export class DiskLimits {
     if (sum.waitedMs >= SAMPLE_MS && hasEnough) {
       if (sum.largeBytes > 0) this.#noteBandwidth(sum, nowMs)
       else if (sum.smallBytes < sum.smallCount * SMALL_BYTES) this.#noteRequests(sum, nowMs)
+      this.#followsLarge = sum.largeBytes > 0
       this.#sum = new Sum()
     }
     this.update(nowMs)
@@ -126,7 +128,10 @@ export class DiskLimits {
 
   #noteRequests({ smallCount, waitedMs }: Sum, nowMs: number): void {
     const countPerMs = smallCount / waitedMs
-    this.#isRateConfirmed = this.#requests.last <= SAMPLE_ERROR * countPerMs
+    const isConfirmed = this.#requests.last <= SAMPLE_ERROR * countPerMs
+    // They may have waited for the bytes of the sample before.
+    if (this.#followsLarge && !isConfirmed) return
+    this.#isRateConfirmed = isConfirmed
     this.#requests.note(countPerMs, nowMs)
   }
 

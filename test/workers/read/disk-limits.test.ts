@@ -255,6 +255,15 @@ test('a volume that serves small and large requests at once misleads it only bri
   expect([limits.requestBytes, limits.correctionCount]).toEqual([30_000, 1])
 })
 
+test('small requests that have waited behind large ones do not tell the request rate', () => {
+  const limits = new DiskLimits()
+  limits.note([...requests(22, 2 * KIB), ...requests(6, 512 * KIB)], 130, 130)
+  limits.note(requests(16, 2 * KIB), 120, 250)
+  expect(limits.requestBytes).toBe(16 * KIB)
+  limits.note(requests(16, 2 * KIB), 120, 370)
+  expect(limits.requestBytes).toBeGreaterThan(128 * KIB)
+})
+
 test('only a disk that has shown its speed gets more bytes in flight', () => {
   const limitAfter = (waitedMs: number, nowMs = 0) => {
     const limits = new DiskLimits()
