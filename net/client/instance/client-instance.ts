@@ -218,6 +218,7 @@ export class ClientInstance extends Lifecycle {
     await this.#stopTasks()
     await this.#unregister()
     await this.#role.onLeft?.()
+    if (this.#role.producerGroups.length > 0) this.#dropAskedBrokers()
     if (this.#role.abandonsRequests === true) {
       await this.#remoting.destroy(new ClientError('CLIENT_CLOSED', 'the client is closed'))
     } else await this.#remoting.close()
@@ -226,6 +227,15 @@ export class ClientInstance extends Lifecycle {
   protected override async abort(reason: Error): Promise<void> {
     await this.#remoting.destroy(reason)
     await this.#stopTasks()
+  }
+
+  /** A producer has sent nothing to brokers without its heartbeat, so it waits for none of them. */
+  #dropAskedBrokers(): void {
+    const reason = new ClientError('CLIENT_CLOSED', 'the client is closed')
+    for (const { address } of this.routes.addresses) {
+      if (this.brokers.isConnected(address)) continue
+      void this.#remoting.connectionNow(address)?.destroy(reason)
+    }
   }
 
   #openRemoting(): RemotingClient {

@@ -9,21 +9,20 @@ import { mayBeUnknownRequest } from '../../protocol/access-failure.ts'
 import { encodeHeaderFields } from '../../protocol/header-table.ts'
 import { decodeBody } from '../../protocol/json-shape.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
+import { ResponseCode } from '../../protocol/response-code.ts'
 import { GetGroupHomesRequestHeader, GroupHomes } from '../../protocol/topic-layout.ts'
 import { MASTER_ID } from '../../protocol/topic-route.ts'
 import { createRequest } from '../../remoting/remoting-command.ts'
 import type { ClientInstance } from '../instance/client-instance.ts'
+import { refusal } from '../instance/remote-failure.ts'
 import { queuesOf } from '../instance/topic-queues.ts'
 import { ClientError } from '../message/client-error.ts'
 import type { MessageQueue } from '../message/message-queue.ts'
 
 /** Homes are renewed in the background after this time. Sends wait for those of twice the age. */
 const VALID_MS = 2000
-/** They go on with the old ones if brokers take longer. */
-const WAIT_MS = 500
-/** Brokers that wait for another server take this long. The next send then waits only briefly. */
-const SLOW_MS = 400
-const BRIEF_WAIT_MS = 50
+/** They go on with the old ones if brokers take longer, as while another server hangs. */
+const WAIT_MS = 100
 /** Brokers that cannot tell any, such as RocketMQ's, are asked again after this time. */
 const UNTOLD_MS = 30_000
 const TIMEOUT_MS = 2000
@@ -36,8 +35,6 @@ interface Known {
   /** By `performance.now()`. */
   validUntilMs: number
   renewal?: Promise<void> | undefined
-  /** Whether the last renewal was slow. */
-  isSlow?: boolean
 }
 
 export class TopicHomes {
@@ -63,8 +60,7 @@ export class TopicHomes {
   async find(topic: string, routed: readonly MessageQueue[]): Promise<readonly MessageQueue[]> {
     const renewal = this.renew(topic)
     const known = this.#known.get(topic)!
-    const waitMs = known.isSlow === true ? BRIEF_WAIT_MS : WAIT_MS
-    await (known.validUntilMs > 0 ? within(waitMs, Promise.allSettled([renewal])) : renewal)
+    await (known.validUntilMs > 0 ? within(WAIT_MS, Promise.allSettled([renewal])) : renewal)
     known.validUntilMs = Math.max(known.validUntilMs, performance.now())
     return known.queues ?? routed
   }
@@ -82,7 +78,6 @@ export class TopicHomes {
     const masters = routes.brokersOf(topic).filter(({ brokerId }) => brokerId === MASTER_ID)
     const first = this.#turn++ % masters.length
     const asked = [...masters.slice(first), ...masters.slice(0, first)].slice(0, ASKED_COUNT)
-    const startMs = performance.now()
     let validMs = VALID_MS
     try {
       const queues = await Promise.any(asked.map(({ address }) => this.#ask(address, topic)))
@@ -96,16 +91,17 @@ export class TopicHomes {
       } else
         config.logger.info(`homes of ${topic} not renewed: ${describeError(errors[0] ?? error)}`)
     }
-    const endMs = performance.now()
-    known.isSlow = endMs - startMs >= SLOW_MS
-    known.validUntilMs = endMs + validMs
+    known.validUntilMs = performance.now() + validMs
   }
 
   async #ask(address: string, topic: string): Promise<MessageQueue[]> {
     const extFields = encodeHeaderFields(GetGroupHomesRequestHeader, { topic })
     const request = createRequest(RequestCode.GET_GROUP_HOMES, { extFields })
-    const { body } = await this.#instance.brokers.invokeChecked(address, request, TIMEOUT_MS)
-    const { brokers } = decodeBody(GroupHomes, body)
+    const peer = `broker ${address}`
+    // Without a heartbeat, or a close would wait for brokers that have got no message.
+    const response = await this.#instance.askServer(peer, address, request, TIMEOUT_MS)
+    if (response.code !== ResponseCode.SUCCESS) throw refusal(response, peer)
+    const { brokers } = decodeBody(GroupHomes, response.body)
     return brokers.flatMap(({ name, writeQueueCount }) => queuesOf(topic, name, writeQueueCount))
   }
 }
