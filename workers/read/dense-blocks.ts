@@ -27,6 +27,8 @@ const HOLE_BYTES_MAX = 4 * BLOCK_BYTES
 /** How far from a wanted range the loader may read. */
 export const REACH_BYTES = SWEEP_BYTES_MAX + DRIVEN_BYTES_MAX
 const EXPECTED_BYTES_MAX = 128 * MIB
+/** On a slow disk, a run that no longer grows gets only so many blocks after its end. */
+const GUESSES_MAX = 8
 const RUNS_MAX = 16
 const PAGES_PER_WORD = 16
 const NO_PAGES = Array.from({ length: BLOCK_BYTES / PAGE_BYTES / PAGES_PER_WORD }, () => 0)
@@ -75,6 +77,8 @@ interface Run {
   denseBytes: number
   /** When it last grew. */
   atMs: number
+  /** Blocks after its end that were taken since then. */
+  guessCount: number
 }
 
 export class DenseBlocks {
@@ -148,7 +152,11 @@ export class DenseBlocks {
     if (block.takenMs <= nowMs) return undefined
     // The limits may have changed since its last request.
     if (!block.isDense) this.#judge(block, extent.file.path, extent.position, nowMs)
-    if (!block.isDense && !this.#isInRun(extent, nowMs)) return undefined
+    if (!block.isDense) {
+      const run = this.#runOf(extent, nowMs)
+      if (run === undefined) return undefined
+      if (extent.position >= run.end) run.guessCount += 1
+    }
     block.takenMs = nowMs
     return alignDown(extent.position, BLOCK_BYTES)
   }
@@ -190,12 +198,18 @@ export class DenseBlocks {
     return this.#limits.isFast ? TAKEN_MS : BLOCK_MS
   }
 
-  /** Whether an extent is in a long run, or where one is expected to continue. */
-  #isInRun({ file, position }: Extent, nowMs: number): boolean {
-    return this.#runs.some(({ atMs, denseBytes, end, path, start }) => {
+  #isInRun(extent: Extent, nowMs: number): boolean {
+    return this.#runOf(extent, nowMs) !== undefined
+  }
+
+  /** The long run that has an extent, or is expected to continue that far. */
+  #runOf({ file, position }: Extent, nowMs: number): Run | undefined {
+    return this.#runs.find(({ atMs, denseBytes, end, guessCount, path, start }) => {
       if (denseBytes < RUN_BYTES_MIN || nowMs - atMs >= this.#validMs || path !== file.path)
         return false
-      return position >= start && position < end + Math.min(denseBytes, EXPECTED_BYTES_MAX)
+      const mayGuess = guessCount < GUESSES_MAX || this.#limits.isFast
+      const expectedBytes = mayGuess ? Math.min(denseBytes, EXPECTED_BYTES_MAX) : 0
+      return position >= start && position < end + expectedBytes
     })
   }
 
@@ -216,7 +230,7 @@ export class DenseBlocks {
       joined.denseBytes += run.denseBytes
       return false
     })
-    this.#runs = [...others, joined].slice(-RUNS_MAX)
+    this.#runs = [...others, { ...joined, guessCount: 0 }].slice(-RUNS_MAX)
   }
 
   #blockAt(path: string, position: number, nowMs: number): Block {

@@ -193,6 +193,24 @@ test.each([
   },
 )
 
+test.each([20e6, 125e6])(
+  'reads little besides a sparse backlog that follows a dense one, with %i bytes per second',
+  (bytesPerSecond) => {
+    const volume = new Volume(3000, bytesPerSecond)
+    const pipeline = new LoadPipeline(volume, () => undefined)
+    const add = (id: number, start: number, length: number, stride: number) => {
+      const ranges = Array.from({ length }, (_, at) => [start + at * stride, 4 * KIB]).flat()
+      pipeline.add({ id, files: [{ path: 'log', ranges }] })
+    }
+    for (let id = 0; id < 8; id += 1) add(id, id * 4 * KIB, 1024, 32 * KIB)
+    while (pipeline.step());
+    volume.readBytes = 0
+    add(8, 33 * MIB, 32, MIB)
+    while (pipeline.step());
+    expect(volume.readBytes).toBeLessThan(5 * MIB)
+  },
+)
+
 test('a pause of a fast disk does not make it read the whole log for long', () => {
   const volume = new Volume(50_000, 500e6)
   const map = volume.map.bind(volume)
