@@ -5,10 +5,12 @@ import { readFully } from '../../engine/file/file-system.ts'
 import {
   ADVISED_BYTES_MAX,
   announceRead,
+  CachedRead,
   disableReadAhead,
   driveReadAhead,
   dropFolios,
   isRangeResident,
+  readCachedBytes,
   tryPopulate,
 } from '../../engine/file/hints.ts'
 import { MappedRanges } from '../../engine/file/mapped-ranges.ts'
@@ -36,8 +38,10 @@ const disk: Disk = {
     return fd
   },
   close: (fd) => files.close(fd),
-  has: ({ mapped, position, lengthBytes }) =>
-    mapped === undefined || isRangeResident(sentAddress(mapped) + position, lengthBytes),
+  has: ({ fd, mapped, position, lengthBytes }) =>
+    mapped === undefined
+      ? readCachedBytes(fd, scratch, 0, lengthBytes, position) !== CachedRead.NOT_IN_MEMORY
+      : isRangeResident(sentAddress(mapped) + position, lengthBytes),
   announce(ranges) {
     const isSmall = ({ lengthBytes }: DiskRange) => lengthBytes <= ADVISED_BYTES_MAX
     if (ranges.every(isSmall) && listed(ranges)?.announce() === true) return
