@@ -1,14 +1,16 @@
 /** On a disk with latency, the loader makes the reads of the library, and wastes none. */
 import { execFileSync } from 'node:child_process'
-import { readFileSync } from 'node:fs'
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { KIB, MIB } from '../../../engine/base/units.ts'
 import { LOADED_MS_MAX } from '../../../engine/file/loaded-pages.ts'
+import { dropFromCache } from '../../../net/cli/bench/host/page-cache.ts'
 import { SlowDisk, whyNoSlowDisk } from '../../../scripts/slow-disk/slow-disk.ts'
 import { openReader, openStore } from '../../../workers/index.ts'
-import { BLOCK_BYTES } from '../../../workers/read/dense-blocks.ts'
+import { BLOCK_BYTES, TAKEN_MS } from '../../../workers/read/dense-blocks.ts'
+import { Loader } from '../../../workers/read/loader.ts'
 import { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 
 const COUNT = 300
@@ -87,4 +89,26 @@ describe.skipIf(why !== '')(`a topic whose records lie far apart${why}`, () => {
     }
     expect(await costOf(pullAll)).toBeLessThan(8 * KIB)
   })
+})
+
+test.skipIf(why !== '')(`dense blocks are read whole again after an eviction${why}`, async () => {
+  const [queueCount, pageCount] = [8, 6144]
+  using disk = new SlowDisk({ readLimits: { requestsPerSecond: 3000, bytesPerSecond: 40e6 } })
+  mkdirSync(join(disk.path, 'commitlog'))
+  const path = join(disk.path, 'commitlog', 'segment')
+  writeFileSync(path, Buffer.alloc(pageCount * 4 * KIB, 1))
+  const loader = new Loader()
+  const loadQueue = (_none: unknown, queue: number) => {
+    const pages = Array.from({ length: pageCount / queueCount }, (_, at) => queue + at * queueCount)
+    return loader.load([{ path, ranges: pages.flatMap((page) => [page * 4 * KIB, 4 * KIB]) }])
+  }
+  for (let round = 0; round < 2; round += 1) {
+    await sleep(TAKEN_MS)
+    dropFromCache(disk.path)
+    const before = disk.reads().requests
+    await Promise.all(Array.from({ length: queueCount }, loadQueue))
+    const requestCount = disk.reads().requests - before
+    expect(requestCount).toBeGreaterThan(0)
+    expect(requestCount).toBeLessThan(pageCount / 4)
+  }
 })
