@@ -27,7 +27,7 @@ const HOLE_BYTES_MAX = 4 * BLOCK_BYTES
 /** How far from a wanted range the loader may read. */
 export const REACH_BYTES = SWEEP_BYTES_MAX + DRIVEN_BYTES_MAX
 const EXPECTED_BYTES_MAX = 128 * MIB
-/** On a slow disk, a run that no longer grows gets only so many blocks after its end. */
+/** A slow disk guesses only after the end of a run, and so many blocks unless that grows. */
 const GUESSES_MAX = 8
 const RUNS_MAX = 16
 const PAGES_PER_WORD = 16
@@ -43,6 +43,16 @@ class Block {
   isDense = false
   /** Infinite until it is taken. */
   takenMs = Number.POSITIVE_INFINITY
+  #servedMs = Number.NaN
+
+  /** Forgets the requests for which it was taken. Only new ones justify reading it again. */
+  countAnew(): void {
+    if (this.#servedMs === this.takenMs) return
+    this.#servedMs = this.takenMs
+    this.pages.fill(0)
+    this.requestCount = this.lengthBytes = this.holeCount = 0
+    this.isDense = false
+  }
 
   /** Groups that read the same records count once. */
   add({ position, lengthBytes }: Extent): void {
@@ -77,7 +87,7 @@ interface Run {
   denseBytes: number
   /** When it last grew. */
   atMs: number
-  /** Blocks after its end that were taken since then. */
+  /** Blocks that were taken since then without being dense. */
   guessCount: number
 }
 
@@ -95,13 +105,10 @@ export class DenseBlocks {
 
   /** Notes requests as early as they are known. */
   add(extents: readonly Extent[], nowMs: number): void {
-    if (nowMs >= this.#untilMs || this.#count >= BLOCKS_MAX) {
-      this.#byPath.clear()
-      this.#count = 0
-      this.#untilMs = nowMs + BLOCK_MS
-    }
+    if (nowMs >= this.#untilMs || this.#count >= BLOCKS_MAX) this.#expire(nowMs)
     for (const extent of extents) {
       const block = this.#blockAt(extent.file.path, extent.position, nowMs)
+      if (nowMs - block.takenMs >= TAKEN_MS) block.countAnew()
       block.add(extent)
       if (!block.isDense) this.#judge(block, extent.file.path, extent.position, nowMs)
     }
@@ -155,7 +162,7 @@ export class DenseBlocks {
     if (!block.isDense) {
       const run = this.#runOf(extent, nowMs)
       if (run === undefined) return undefined
-      if (extent.position >= run.end) run.guessCount += 1
+      run.guessCount += 1
     }
     block.takenMs = nowMs
     return alignDown(extent.position, BLOCK_BYTES)
@@ -198,6 +205,20 @@ export class DenseBlocks {
     return this.#limits.isFast ? TAKEN_MS : BLOCK_MS
   }
 
+  /** Dense blocks that are not taken yet stay: their requests may wait longer on a slow disk. */
+  #expire(nowMs: number): void {
+    if (this.#count >= BLOCKS_MAX) this.#byPath.clear()
+    this.#count = 0
+    this.#untilMs = nowMs + BLOCK_MS
+    for (const [path, blocks] of this.#byPath) {
+      for (const [number, { isDense, takenMs }] of blocks) {
+        if (!isDense || takenMs <= nowMs) blocks.delete(number)
+      }
+      this.#count += blocks.size
+      if (blocks.size === 0) this.#byPath.delete(path)
+    }
+  }
+
   #isInRun(extent: Extent, nowMs: number): boolean {
     return this.#runOf(extent, nowMs) !== undefined
   }
@@ -207,9 +228,8 @@ export class DenseBlocks {
     return this.#runs.find(({ atMs, denseBytes, end, guessCount, path, start }) => {
       if (denseBytes < RUN_BYTES_MIN || nowMs - atMs >= this.#validMs || path !== file.path)
         return false
-      const mayGuess = guessCount < GUESSES_MAX || this.#limits.isFast
-      const expectedBytes = mayGuess ? Math.min(denseBytes, EXPECTED_BYTES_MAX) : 0
-      return position >= start && position < end + expectedBytes
+      if (!this.#limits.isFast && (position < end || guessCount >= GUESSES_MAX)) return false
+      return position >= start && position < end + Math.min(denseBytes, EXPECTED_BYTES_MAX)
     })
   }
 

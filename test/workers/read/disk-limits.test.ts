@@ -193,9 +193,9 @@ test.each([
   },
 )
 
-test.each([20e6, 125e6])(
-  'reads little besides a sparse backlog that follows a dense one, with %i bytes per second',
-  (bytesPerSecond) => {
+test.each([20e6, 125e6].flatMap((rate) => [[33, rate] as const, [0, rate] as const]))(
+  'reads little besides a sparse backlog from %i MiB after a dense one, with %i bytes per second',
+  (startMib, bytesPerSecond) => {
     const volume = new Volume(3000, bytesPerSecond)
     const pipeline = new LoadPipeline(volume, () => undefined)
     const add = (id: number, start: number, length: number, stride: number) => {
@@ -204,12 +204,29 @@ test.each([20e6, 125e6])(
     }
     for (let id = 0; id < 8; id += 1) add(id, id * 4 * KIB, 1024, 32 * KIB)
     while (pipeline.step());
+    volume.evict()
+    volume.nowMs += 600
     volume.readBytes = 0
-    add(8, 33 * MIB, 32, MIB)
+    add(8, startMib * MIB, 32, MIB)
     while (pipeline.step());
     expect(volume.readBytes).toBeLessThan(5 * MIB)
   },
 )
+
+test('reads a dense backlog in blocks, however long its loads wait', () => {
+  const volume = new Volume(3000, 6e6)
+  const announce = vi.spyOn(volume, 'announce')
+  const pipeline = new LoadPipeline(volume, () => undefined)
+  for (let id = 0; id < 8; id += 1) {
+    const ranges = Array.from({ length: 2048 }, (_, at) => [(8 * at + id) * 4 * KIB, 4 * KIB])
+    pipeline.add({ id, files: [{ path: 'log', ranges: ranges.flat() }] })
+  }
+  while (volume.nowMs < 5500) pipeline.step()
+  pipeline.add({ id: 8, files: [{ path: 'log', ranges: [100 * MIB, KIB] }] })
+  while (pipeline.step());
+  const singles = announce.mock.calls.flat(2).filter(({ lengthBytes }) => lengthBytes === 4 * KIB)
+  expect(singles.length / (8 * 2048)).toBeLessThan(0.05)
+})
 
 test('a pause of a fast disk does not make it read the whole log for long', () => {
   const volume = new Volume(50_000, 500e6)
