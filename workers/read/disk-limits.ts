@@ -39,6 +39,8 @@ const MEASURED_SHARE_MIN = 0.9
 export const SAMPLE_VALID_MS = 10_000
 /** Results that differ by at most this factor confirm each other. */
 const SAMPLE_ERROR = 2
+/** So many low samples in a row show another volume, or one whose burst has ended. */
+const LOW_COUNT_MAX = 3
 
 export interface EndedRequest {
   /** 0 when another request has covered it. */
@@ -92,6 +94,7 @@ export class DiskLimits {
   #isRateConfirmed = false
   #isBandwidthEstimated = false
   #followsLarge = false
+  #lowCount = 0
   #sum = new Sum()
 
   /** Like {@link isFast}, but an expired sample still counts. */
@@ -145,8 +148,12 @@ export class DiskLimits {
     if (largeMs < LARGE_SHARE_MIN * waitedMs) return
     const bytesPerMs = largeBytes / largeMs
     const isMeasured = largeMs >= MEASURED_SHARE_MIN * waitedMs
-    // A low sample would end the large requests that could correct it.
-    if (bytesPerMs >= (this.#bytes.at(nowMs) ?? 0) || (isMeasured && this.#isBandwidthEstimated)) {
+    const known = this.#bytes.at(nowMs) ?? 0
+    const isLow = SAMPLE_ERROR * bytesPerMs < known
+    this.#lowCount = isLow ? this.#lowCount + 1 : 0
+    // A single low sample would end the large requests that could correct it.
+    const mayFall = (isMeasured && this.#isBandwidthEstimated) || this.#lowCount >= LOW_COUNT_MAX
+    if (bytesPerMs >= known || mayFall) {
       this.#bytes.note(bytesPerMs, nowMs)
       this.#isBandwidthEstimated = !isMeasured
     }

@@ -299,6 +299,15 @@ test('small requests that have waited behind large ones do not tell the request 
   expect(limits.requestBytes).toBeGreaterThan(128 * KIB)
 })
 
+test('follows a bandwidth that has fallen, but not a single pause', () => {
+  const limits = new DiskLimits()
+  const isFastAfter = (waitedMs: number, index: number) => {
+    limits.note(requests(100, 512 * KIB), waitedMs, 1000 * index)
+    return limits.isFast
+  }
+  expect([100, 1000, 100, 1000, 1000, 1000].map(isFastAfter).indexOf(false)).toBe(5)
+})
+
 test('only a disk that has shown its speed gets more bytes in flight', () => {
   const limitAfter = (waitedMs: number, nowMs = 0) => {
     const limits = new DiskLimits()
