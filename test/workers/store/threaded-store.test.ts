@@ -23,7 +23,7 @@ const OPTIONS = {
 }
 const HOST = Buffer.from([127, 0, 0, 1, 0, 0, 0, 1])
 
-function append(store: ThreadedStore, topic: string, body: string): number {
+function tryAppend(store: ThreadedStore, topic: string, body: string): AppendOutcome {
   const source = createRecordSource()
   source.topic = Buffer.from(topic)
   source.topicEnd = source.topic.length
@@ -31,7 +31,11 @@ function append(store: ThreadedStore, topic: string, body: string): number {
   source.storeHost = HOST
   source.body = Buffer.from(body)
   source.bodyEnd = source.body.length
-  expect(store.append(source, store.tail(topic, 0))).toBe(AppendOutcome.APPENDED)
+  return store.append(source, store.tail(topic, 0))
+}
+
+function append(store: ThreadedStore, topic: string, body: string): number {
+  expect(tryAppend(store, topic, body)).toBe(AppendOutcome.APPENDED)
   return store.log.lastQueueOffset
 }
 
@@ -101,7 +105,10 @@ describe('a topic that is deleted', () => {
       append(store, topic, 'old')
       await store.deleteTopic(topic)
     }
-    while (store.log.appendedOffset < OPTIONS.segmentBytes) append(store, 'U', 'x'.repeat(9000))
+    while (store.log.appendedOffset < OPTIONS.segmentBytes) {
+      // Another thread creates the next segment.
+      await until(() => tryAppend(store, 'U', 'x'.repeat(9000)) === AppendOutcome.APPENDED)
+    }
     await store.deleteTopic('U')
     expect(store.deletions.untilOffsetOf('T')).toBeGreaterThan(0)
     await store.retention.deleteBefore(OPTIONS.segmentBytes)
