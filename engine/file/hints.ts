@@ -27,17 +27,17 @@ const MADV_RANDOM = 1
 const MADV_DONTNEED = 4
 export const MADV_POPULATE_READ = 22
 const SYNC_FILE_RANGE_WRITE = 0x2
+const POSIX_FADV_NORMAL = 0
 const POSIX_FADV_RANDOM = 1
 const POSIX_FADV_SEQUENTIAL = 2
 const POSIX_FADV_WILLNEED = 3
 const POSIX_FADV_DONTNEED = 4
 /** The kernel may ignore what goes beyond its default read-ahead. */
 export const ADVISED_BYTES_MAX = 128 * KIB
-/** The kernel's window for a sequential reader is twice the disk's read-ahead. */
+/** The kernel's window is the disk's read-ahead, or twice that for a sequential reader. */
 const WINDOW_BYTES_MIN = 2 * ADVISED_BYTES_MAX
-const WINDOW_BYTES_MAX = MIB
-/** How far beyond its range {@link driveReadAhead} may read. */
-export const DRIVEN_BYTES_MAX = 2 * WINDOW_BYTES_MAX
+/** A window of this size has large folios, so nothing is gained by doubling a larger one. */
+export const USUAL_WINDOW_BYTES = MIB
 const FOLIO_BYTES_MAX = 2 * MIB
 /** The types of ext4 and XFS. */
 const EXTENT_FILE_SYSTEMS = [0xef53n, 0x5846_5342n]
@@ -165,21 +165,28 @@ export function announceRead(fd: number, start: number, lengthBytes: number): vo
   }
 }
 
-/** By device: whether its window has a size that {@link driveReadAhead} can use. */
-const drivenDevices = new Map<bigint, boolean>()
+/** By device. */
+const readAheads = new Map<bigint, number>()
 /** Large enough to have a fixed address. */
 const touched = Buffer.allocUnsafeSlow(KIB)
 
 /**
  * Has the kernel's own read-ahead start on a range, without waiting for it. Unlike
  * {@link announceRead} that uses large folios, which take a third of the CPU time. It may leave
- * parts out. It does nothing where the read-ahead is set so high that it would delay flushes.
+ * parts out, and may read two windows beyond the range.
  * @param fd has read-ahead turned off, before and after
  * @param start the pages before it are in the page cache, or on their way
+ * @param windowBytesMax nothing is done on a disk whose read-ahead is set higher
  */
-export function driveReadAhead(fd: number, start: number, lengthBytes: number): void {
-  if (!canDrive(fstatSync(fd, { bigint: true }).dev)) return
-  libc().fadvise(fd, 0, 0, POSIX_FADV_SEQUENTIAL)
+export function driveReadAhead(
+  fd: number,
+  start: number,
+  lengthBytes: number,
+  windowBytesMax: number,
+): void {
+  const advice = adviceForWindow(readAheadOf(fstatSync(fd, { bigint: true }).dev), windowBytesMax)
+  if (advice === undefined) return
+  libc().fadvise(fd, 0, 0, advice)
   // The kernel marks the first or the last page of a window. A read there starts the next window.
   for (let at = start; at < start + lengthBytes; at += WINDOW_BYTES_MIN) {
     readCachedBytes(fd, touched, 0, 1, at)
@@ -188,12 +195,15 @@ export function driveReadAhead(fd: number, start: number, lengthBytes: number): 
   disableReadAhead(fd)
 }
 
-function canDrive(dev: bigint): boolean {
-  if (!drivenDevices.has(dev)) {
-    const windowBytes = 2 * (readAheadBytesOf(dev) ?? 0)
-    drivenDevices.set(dev, windowBytes >= WINDOW_BYTES_MIN && windowBytes <= WINDOW_BYTES_MAX)
-  }
-  return drivenDevices.get(dev)!
+/** @returns undefined where no advice gives the kernel's window a usable size */
+export function adviceForWindow(aheadBytes: number, windowBytesMax: number): number | undefined {
+  if (2 * aheadBytes < WINDOW_BYTES_MIN || aheadBytes > windowBytesMax) return undefined
+  return 2 * aheadBytes <= USUAL_WINDOW_BYTES ? POSIX_FADV_SEQUENTIAL : POSIX_FADV_NORMAL
+}
+
+function readAheadOf(dev: bigint): number {
+  if (!readAheads.has(dev)) readAheads.set(dev, readAheadBytesOf(dev) ?? 0)
+  return readAheads.get(dev)!
 }
 
 /**

@@ -11,9 +11,9 @@
  * blocks in the order of the log, several at a time, whoever asks for them.
  */
 import { alignDown, KIB, MIB, PAGE_BYTES } from '../../engine/base/units.ts'
-import { DRIVEN_BYTES_MAX } from '../../engine/file/hints.ts'
+import { USUAL_WINDOW_BYTES } from '../../engine/file/hints.ts'
 import { CACHED_MS } from '../../engine/read/resident-blocks.ts'
-import { type DiskLimits, SWEEP_BYTES_MAX } from './disk-limits.ts'
+import type { DiskLimits } from './disk-limits.ts'
 import type { Extent } from './load-plan.ts'
 
 export const BLOCK_BYTES = 512 * KIB
@@ -24,11 +24,11 @@ export const TAKEN_MS = 2 * CACHED_MS
 /** A long run has at least the size of the largest usual message. It may skip a few blocks. */
 export const RUN_BYTES_MIN = 4 * MIB
 const HOLE_BYTES_MAX = 4 * BLOCK_BYTES
-/** How far from a wanted range the loader may read. */
-export const REACH_BYTES = SWEEP_BYTES_MAX + DRIVEN_BYTES_MAX
 const EXPECTED_BYTES_MAX = 128 * MIB
 /** A slow disk guesses only after the end of a run, and so many blocks unless that grows. */
 const GUESSES_MAX = 8
+/** Two windows of the kernel may be read in vain at the end of a run, so large ones need more. */
+const RUN_WINDOWS_MIN = 8
 const RUNS_MAX = 16
 const PAGES_PER_WORD = 16
 const NO_PAGES = Array.from({ length: BLOCK_BYTES / PAGE_BYTES / PAGES_PER_WORD }, () => 0)
@@ -77,8 +77,17 @@ class Block {
   }
 }
 
-type Limits = Pick<DiskLimits, 'correctionCount' | 'isFast' | 'requestBytes' | 'sweepBytes'>
-type Range = Pick<Extent, 'position' | 'lengthBytes'>
+type Limits = Pick<
+  DiskLimits,
+  'correctionCount' | 'isFast' | 'requestBytes' | 'sweepBytes' | 'windowBytesMax'
+>
+
+export interface Sweep {
+  readonly position: number
+  readonly lengthBytes: number
+  /** See `driveReadAhead`. */
+  readonly windowBytesMax: number
+}
 
 interface Run {
   readonly path: string
@@ -173,12 +182,13 @@ export class DenseBlocks {
    * a little after it.
    * @returns undefined unless the disk is fast, and such a block is near
    */
-  sweep(extent: Extent, nowMs: number): Range | undefined {
+  sweep(extent: Extent, nowMs: number): Sweep | undefined {
     const { path } = extent.file
     const { sweepBytes } = this.#limits
     const isTaken = (at: number): boolean => this.#blockAt(path, at, nowMs).takenMs <= nowMs
     const own = alignDown(extent.position, BLOCK_BYTES)
-    if (sweepBytes === 0 || isTaken(own) || !this.#isInRun(extent, nowMs)) return undefined
+    const run = sweepBytes === 0 || isTaken(own) ? undefined : this.#runOf(extent, nowMs)
+    if (run === undefined) return undefined
     let position = own
     for (; position > 0 && !isTaken(position - BLOCK_BYTES); position -= BLOCK_BYTES) {
       if (own - position >= HOLE_BYTES_MAX) return undefined
@@ -187,7 +197,9 @@ export class DenseBlocks {
     for (; end < own + sweepBytes && !isTaken(end); end += BLOCK_BYTES) {
       this.#blockAt(path, end, nowMs).takenMs = nowMs
     }
-    return { position, lengthBytes: end - position }
+    const earnedBytes = Math.max(run.denseBytes / RUN_WINDOWS_MIN, USUAL_WINDOW_BYTES)
+    const windowBytesMax = Math.min(earnedBytes, this.#limits.windowBytesMax)
+    return { position, lengthBytes: end - position, windowBytesMax }
   }
 
   /** Whether an extent lies within blocks that were just taken, and so needs no request. */

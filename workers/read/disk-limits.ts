@@ -4,6 +4,7 @@
  * the second. A sample expires, so a wrong one costs a few seconds.
  */
 import { KIB, MIB } from '../../engine/base/units.ts'
+import { USUAL_WINDOW_BYTES } from '../../engine/file/hints.ts'
 
 /** Also the most that a flush finds ahead of it in the queue of a usual disk. */
 export const IN_FLIGHT_COUNT_MAX = 64
@@ -15,7 +16,8 @@ const IN_FLIGHT_BYTES_MIN = MIB
 /** A disk that reads more in this time gets up to that many bytes, or it would be idle. */
 const DEEP_MS = 8
 const DEEP_BYTES_MAX = 4 * MIB
-export const SWEEP_BYTES_MAX = DEEP_BYTES_MAX / 2
+/** How far from a wanted range the loader may read: a sweep, and two windows of the kernel. */
+export const REACH_BYTES = DEEP_BYTES_MAX / 2 + 2 * DEEP_BYTES_MAX
 /** The CPU time of a request is worth the first number, and volumes split larger ones. */
 const REQUEST_BYTES_MIN = 32 * KIB
 const REQUEST_BYTES_MAX = 256 * KIB
@@ -85,6 +87,8 @@ export class DiskLimits {
   isFast = true
   /** The size of a sweep, see `dense-blocks.ts`; 0 for none. */
   sweepBytes = 0
+  /** The largest read-ahead of the kernel that a sweep may use without delaying flushes. */
+  windowBytesMax = USUAL_WINDOW_BYTES
   /** How often a sample of the bandwidth has shown that {@link requestBytes} was far too high. */
   correctionCount = 0
   readonly #requests = new Rate()
@@ -179,7 +183,8 @@ export class DiskLimits {
     const count = Math.min(this.#requests.last * IN_FLIGHT_MS, SAMPLE_COUNT + this.#endedCount)
     this.inFlightCountMax = clamp(count, IN_FLIGHT_COUNT_MIN, IN_FLIGHT_COUNT_MAX)
     const inFlightBytes = this.#bytes.last * IN_FLIGHT_MS
-    const bytesMax = clamp((bytes ?? 0) * DEEP_MS, IN_FLIGHT_BYTES_MAX, DEEP_BYTES_MAX)
+    this.windowBytesMax = clamp((bytes ?? 0) * DEEP_MS, USUAL_WINDOW_BYTES, DEEP_BYTES_MAX)
+    const bytesMax = Math.max(this.windowBytesMax, IN_FLIGHT_BYTES_MAX)
     this.inFlightBytesMax = clamp(inFlightBytes, IN_FLIGHT_BYTES_MIN, bytesMax)
     this.isFast = bytes === undefined ? this.requestBytes === REQUEST_BYTES_MIN : !isSlow
     const maySweep = this.hasBandwidthToSpare && !this.#hasFailed

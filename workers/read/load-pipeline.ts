@@ -10,7 +10,7 @@ import { describeError, systemErrorCode } from '../../engine/base/errors.ts'
 import { performance } from '../../engine/base/real-timers.ts'
 import { KIB } from '../../engine/base/units.ts'
 import { flawOf, isRegionIntact, prefetchRecord } from '../../engine/read/record-check.ts'
-import { BLOCK_BYTES, DenseBlocks } from './dense-blocks.ts'
+import { BLOCK_BYTES, DenseBlocks, type Sweep } from './dense-blocks.ts'
 import {
   DiskLimits,
   type EndedRequest,
@@ -74,7 +74,7 @@ export interface Disk {
   /** Starts to read ranges into the page cache. */
   announce(ranges: readonly DiskRange[]): void
   /** Like {@link announce}, for a long range that continues what was announced before. */
-  sweep(range: DiskRange): void
+  sweep(range: DiskRange & Sweep): void
   /** Returns when ranges are in memory and mapped. @returns false if that has failed for any */
   map(ranges: readonly DiskRange[]): boolean
   /**

@@ -47,8 +47,8 @@ const disk: Disk = {
     if (ranges.every(isSmall) && listed(ranges)?.announce() === true) return
     for (const { fd, position, lengthBytes } of ranges) announceRead(fd, position, lengthBytes)
   },
-  sweep({ fd, position, lengthBytes }) {
-    driveReadAhead(fd, position, lengthBytes)
+  sweep({ fd, position, lengthBytes, windowBytesMax }) {
+    driveReadAhead(fd, position, lengthBytes, windowBytesMax)
     // This takes a moment where the kernel has already started.
     announceRead(fd, position, lengthBytes)
   },

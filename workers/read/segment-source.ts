@@ -10,7 +10,7 @@ import type { ResidentHistory } from '../../engine/read/history-units.ts'
 import type { FlatRanges, LogRange, LogSpan } from '../../engine/read/log-span.ts'
 import type { MappedLog } from '../../engine/read/mapped-log.ts'
 import type { ResidentLog } from '../../engine/read/resident-log.ts'
-import { REACH_BYTES } from './dense-blocks.ts'
+import { REACH_BYTES } from './disk-limits.ts'
 import type { Checks, FileRanges } from './load-plan.ts'
 import type { LoadFiles } from './loader.ts'
 

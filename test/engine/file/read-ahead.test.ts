@@ -4,14 +4,14 @@ import { join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { KIB, MIB } from '../../../engine/base/units.ts'
 import { readAheadBytesOf } from '../../../engine/file/block-device.ts'
-import { driveReadAhead } from '../../../engine/file/hints.ts'
+import { adviceForWindow, driveReadAhead } from '../../../engine/file/hints.ts'
 import { libc } from '../../../engine/file/libc.ts'
 import { extentsOf } from '../../../workers/read/load-plan.ts'
 import { LoadPool } from '../../../workers/read/load-pool.ts'
 import { isPortableRun } from '../../helpers/portable-run.ts'
 import { temporaryFolder } from '../../helpers/temporary-folder.ts'
 
-const [RANDOM, SEQUENTIAL, DONTNEED] = [1, 2, 4]
+const [NORMAL, RANDOM, SEQUENTIAL, DONTNEED] = [0, 1, 2, 4]
 
 /** The position, length and kind of each `fadvise`. */
 function recordAdvice(): () => unknown[][] {
@@ -20,7 +20,18 @@ function recordAdvice(): () => unknown[][] {
   return () => spy.mock.calls.map((call) => call.slice(1))
 }
 
-test.skipIf(isPortableRun)('only a small read-ahead is driven, and then turned off', () => {
+test.each([
+  [64, MIB, undefined],
+  [128, MIB, SEQUENTIAL],
+  [512, 4 * MIB, SEQUENTIAL],
+  [2560, MIB, undefined],
+  [2560, 4 * MIB, NORMAL],
+  [8192, 4 * MIB, undefined],
+])('the advice for a read-ahead of %i KiB, and windows up to %i bytes', (kib, bytesMax, kind) => {
+  expect(adviceForWindow(kib * KIB, bytesMax)).toBe(kind)
+})
+
+test.skipIf(isPortableRun)('read-ahead is turned off again after it was driven', () => {
   using folder = temporaryFolder()
   const path = join(folder.path, 'log')
   writeFileSync(path, Buffer.alloc(MIB))
@@ -28,10 +39,9 @@ test.skipIf(isPortableRun)('only a small read-ahead is driven, and then turned o
   onTestFinished(() => closeSync(fd))
   const advice = recordAdvice()
   // The range ends beyond the file.
-  driveReadAhead(fd, 512 * KIB, MIB)
-  const bytes = readAheadBytesOf(statSync(path, { bigint: true }).dev) ?? 0
-  const isSmall = bytes >= 128 * KIB && bytes <= 512 * KIB
-  expect(advice().map(([, , kind]) => kind)).toEqual(isSmall ? [SEQUENTIAL, RANDOM] : [])
+  driveReadAhead(fd, 512 * KIB, MIB, 4 * MIB)
+  const kind = adviceForWindow(readAheadBytesOf(statSync(path, { bigint: true }).dev) ?? 0, 4 * MIB)
+  expect(advice().map(([, , one]) => one)).toEqual(kind === undefined ? [] : [kind, RANDOM])
 })
 
 test('a file system without a disk has no read-ahead', () => {

@@ -19,6 +19,7 @@ class Volume implements Disk {
   nowMs = 1
   readBytes = 0
   sweptBytes = 0
+  windowBytesMax = 0
   badPosition = -1
   /** The wait of a flush, after the first two seconds. */
   queuedMsMax = 0
@@ -56,7 +57,8 @@ class Volume implements Disk {
     if (this.nowMs > 2000) this.queuedMsMax = Math.max(this.queuedMsMax, this.#freeMs - this.nowMs)
   }
 
-  sweep(range: { position: number; lengthBytes: number }) {
+  sweep(range: { position: number; lengthBytes: number; windowBytesMax: number }) {
+    this.windowBytesMax = Math.max(this.windowBytesMax, range.windowBytesMax)
     const isSequel = this.#readyMs.has(range.position / PAGE_BYTES - 1) || range.position === 0
     assert(isSequel && !this.#readyMs.has(pagesOf(range).at(-1)!), 'a sweep continues the log')
     this.sweptBytes += range.lengthBytes
@@ -251,6 +253,26 @@ test('stops sweeping once a disk has shown that it is slow', () => {
   const volume = new Volume(3000, 125e6)
   catchUp(volume, KIB, 0.1, 32_768)
   expect(volume.sweptBytes / volume.readBytes).toBeLessThan(0.1)
+})
+
+test.each([
+  [125e6, 1],
+  [250e6, 2],
+  [1e9, 4],
+])('at %i bytes per second, a sweep may use a read-ahead of %i MiB', (bytesPerSecond, mib) => {
+  const volume = new Volume(100_000, bytesPerSecond)
+  catchUp(volume, KIB, 0.1, 32_768)
+  expect(Math.round(volume.windowBytesMax / MIB)).toBe(mib)
+})
+
+test('the largest messages, far apart, get no large read-ahead', () => {
+  const volume = new Volume(100_000, 1e9)
+  const pipeline = new LoadPipeline(volume, () => undefined)
+  for (let id = 0; id < 64; id += 1) {
+    pipeline.add({ id, files: [{ path: 'log', ranges: [id * 40 * MIB, 4 * MIB] }] })
+    while (pipeline.step());
+  }
+  expect(volume.windowBytesMax).toBe(MIB)
 })
 
 test('sweeps no more after a failed read', () => {

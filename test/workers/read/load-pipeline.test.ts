@@ -132,7 +132,13 @@ it('covers ranges of any order and size before it counts them as read (seeded)',
 })
 
 it('requests nothing within a block that was just taken, and takes it again later', () => {
-  const limits = { correctionCount: 0, isFast: true, requestBytes: 32 * KIB, sweepBytes: 0 }
+  const limits = {
+    correctionCount: 0,
+    isFast: true,
+    requestBytes: 32 * KIB,
+    sweepBytes: 0,
+    windowBytesMax: 0,
+  }
   const blocks = new DenseBlocks(limits)
   const extents = extentsOf([spread(25, 20 * KIB)])
   const [first, second] = [extents[0]!, extents[1]!]
