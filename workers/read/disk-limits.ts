@@ -87,8 +87,10 @@ export class DiskLimits {
   isFast = true
   /** The size of a sweep, see `dense-blocks.ts`; 0 for none. */
   sweepBytes = 0
-  /** The largest read-ahead of the kernel that a sweep may use without delaying flushes. */
+  /** The largest read-ahead of the kernel that a sweep may use. */
   windowBytesMax = USUAL_WINDOW_BYTES
+  /** Set by its owner. Flushes queue behind reads, so nothing is swept or read deep meanwhile. */
+  isBesideFlushes = false
   /** How often a sample of the bandwidth has shown that {@link requestBytes} was far too high. */
   correctionCount = 0
   readonly #requests = new Rate()
@@ -183,11 +185,12 @@ export class DiskLimits {
     const count = Math.min(this.#requests.last * IN_FLIGHT_MS, SAMPLE_COUNT + this.#endedCount)
     this.inFlightCountMax = clamp(count, IN_FLIGHT_COUNT_MIN, IN_FLIGHT_COUNT_MAX)
     const inFlightBytes = this.#bytes.last * IN_FLIGHT_MS
-    this.windowBytesMax = clamp((bytes ?? 0) * DEEP_MS, USUAL_WINDOW_BYTES, DEEP_BYTES_MAX)
+    const deepBytes = this.isBesideFlushes ? 0 : (bytes ?? 0) * DEEP_MS
+    this.windowBytesMax = clamp(deepBytes, USUAL_WINDOW_BYTES, DEEP_BYTES_MAX)
     const bytesMax = Math.max(this.windowBytesMax, IN_FLIGHT_BYTES_MAX)
     this.inFlightBytesMax = clamp(inFlightBytes, IN_FLIGHT_BYTES_MIN, bytesMax)
     this.isFast = bytes === undefined ? this.requestBytes === REQUEST_BYTES_MIN : !isSlow
-    const maySweep = this.hasBandwidthToSpare && !this.#hasFailed
+    const maySweep = this.hasBandwidthToSpare && !this.#hasFailed && !this.isBesideFlushes
     this.sweepBytes = maySweep ? this.inFlightBytesMax / 2 : 0
   }
 }

@@ -36,6 +36,8 @@ export const LoadWord = { STEP_COUNT: 0, THREAD_ID: 1 } as const
 export interface LoadRequest {
   readonly id: number
   readonly files: readonly FileRanges[]
+  /** Whether somebody is likely to wait for a flush meanwhile. @default false */
+  readonly isBesideFlushes?: boolean
 }
 
 export interface LoadFailure {
@@ -121,11 +123,12 @@ export class LoadPipeline {
     this.#onReport = onReport
   }
 
-  add({ id, files }: LoadRequest): void {
+  add({ id, files, isBesideFlushes = false }: LoadRequest): void {
     const extents = extentsOf(files)
     const isVerified = files.every((file) => file.checks !== undefined && file.mapped !== undefined)
     const job = { extents, report: { id, isVerified }, announcedCount: 0, endedCount: 0 }
     const nowMs = performance.now()
+    this.#limits.isBesideFlushes = isBesideFlushes
     this.#limits.update(nowMs)
     if (files[0]?.checks === 'regions' && !this.#limits.hasBandwidthToSpare) {
       return this.#onReport({ id, isVerified: false, isDeclined: true })

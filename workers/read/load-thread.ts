@@ -66,8 +66,8 @@ export class LoadThread {
     return isLong && this.#pending.size > 0 && !this.#hasStepped
   }
 
-  load(files: readonly FileRanges[]): ThreadLoad {
-    const request: LoadRequest = { id: ++this.#lastId, files }
+  load(files: readonly FileRanges[], isBesideFlushes: boolean): ThreadLoad {
+    const request: LoadRequest = { id: ++this.#lastId, files, isBesideFlushes }
     const pending: Pending = { report: deferred() }
     const report = pending.report.promise
     this.#worker.postMessage(request)

@@ -27,6 +27,8 @@ const POOL_PERIOD_MS = 1_000
 const POOL_BUSY_MS = 200
 /** After the thread has failed or found no room, the pool does all loads for this long. */
 const PAUSE_MS = 10_000
+/** Further flushes are expected for this long after one. */
+const FLUSHES_MS = 2_000
 
 /** Is told of work that may still use the files and mappings of a load after that has ended. */
 export type OnLingering = (work: Promise<unknown>) => void
@@ -54,6 +56,7 @@ export class Loader {
   #period = { endMs: 0, count: 0, bytes: 0 }
   #thread: LoadThread | undefined
   #pausedUntilMs = 0
+  #flushesUntilMs = 0
 
   constructor(script = threadScript('read/load-worker'), pool = new LoadPool()) {
     this.#script = script
@@ -77,6 +80,11 @@ export class Loader {
     return false
   }
 
+  /** Keeps the disk's queue short for a while, at the cost of CPU time in dense backlogs. */
+  expectFlushes(): void {
+    this.#flushesUntilMs = performance.now() + FLUSHES_MS
+  }
+
   /** See {@link LoadPool.copy}. */
   copy(range: ColdRange, room: () => Buffer): Promise<boolean> {
     return this.#pool.copy(range, room)
@@ -90,7 +98,7 @@ export class Loader {
     try {
       const thread = this.#threadFor(files)
       if (thread === undefined) return undefined
-      const load = thread.load(files)
+      const load = thread.load(files, performance.now() < this.#flushesUntilMs)
       for (;;) {
         const report = await load.reportOrStall()
         if (report !== undefined) return report

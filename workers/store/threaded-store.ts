@@ -448,6 +448,7 @@ export class ThreadedStore extends Lifecycle {
     if (this.#state.flushWantedOffset >= offset) return
     this.#state.wantFlush(offset)
     this.#state.wake('FLUSH')
+    loader.expectFlushes()
   }
 
   /**
@@ -533,6 +534,8 @@ export class ThreadedStore extends Lifecycle {
   async #load(files: readonly FileRanges[], onLingering?: OnLingering): Promise<boolean> {
     const { failures } = this.#store
     this.#scrub.giveWay()
+    // A send may come at any moment, also to another shard.
+    if (this.#config.flush === 'sync') loader.expectFlushes()
     try {
       const onThreadFailure = (failure: StoreError) => failures.report(failure)
       return await loader.load(files, { onThreadFailure, onLingering })

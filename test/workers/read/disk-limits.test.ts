@@ -275,6 +275,19 @@ test('the largest messages, far apart, get no large read-ahead', () => {
   expect(volume.windowBytesMax).toBe(MIB)
 })
 
+test('a flush finds little ahead of it, also on a fast disk', () => {
+  const volume = new Volume(100_000, 600e6)
+  const pipeline = new LoadPipeline(volume, () => undefined)
+  for (let id = 0; id < 400; id += 1) {
+    const files = [{ path: 'log', ranges: [id * 4 * MIB, 4 * MIB] }]
+    pipeline.add({ id, files, isBesideFlushes: true })
+    while (pipeline.step());
+  }
+  expect(volume.sweptBytes).toBe(0)
+  expect(volume.queuedMsMax).toBeGreaterThan(2)
+  expect(volume.queuedMsMax).toBeLessThan(5)
+})
+
 test('sweeps no more after a failed read', () => {
   const volume = new Volume(100_000, 1e9)
   volume.badPosition = 0
