@@ -143,7 +143,7 @@ export class LoadPipeline {
   /** Fills the pipeline, and completes its oldest requests. @returns false when there are none */
   step(): boolean {
     const startMs = performance.now()
-    this.#fill(startMs)
+    this.fill(startMs)
     const batch = this.#takeBatch()
     if (batch.length === 0) return false
     const isBusy = this.#limits.isBusy(this.#inFlightCount, this.#inFlightBytes)
@@ -159,7 +159,8 @@ export class LoadPipeline {
     return true
   }
 
-  #fill(nowMs: number): void {
+  /** Starts requests, and waits for none. */
+  fill(nowMs: number): void {
     while (this.#hasRoom && (this.#turn ??= this.#nextTurn()) !== undefined) {
       const turn = this.#turn
       const { job } = turn

@@ -1,5 +1,7 @@
-/** Entry of the loader's thread: the pipeline on the real disk. */
+/** Entry of the loader's thread: the pipelines on the real disks. */
+import { statSync } from 'node:fs'
 import { parentPort, receiveMessageOnPort } from 'node:worker_threads'
+import { systemErrorCode } from '../../engine/base/errors.ts'
 import { ownThreadId } from '../../engine/base/thread-state.ts'
 import { readFully } from '../../engine/file/file-system.ts'
 import {
@@ -25,6 +27,7 @@ import {
   LoadWord,
 } from './load-pipeline.ts'
 import { EXTENT_BYTES_MAX, type FileRanges } from './load-plan.ts'
+import { VolumePipelines } from './volume-pipelines.ts'
 
 const port = parentPort!
 const files = nodeFileSystem()
@@ -83,10 +86,22 @@ function listed(ranges: readonly DiskRange[]): MappedRanges | undefined {
   return together
 }
 
-const pipeline = new LoadPipeline(disk, (report) => port.postMessage(report))
+function volumeOf(path: string): number | undefined {
+  try {
+    return statSync(path).dev
+  } catch (error) {
+    if (systemErrorCode(error) === undefined) throw error
+    return undefined
+  }
+}
+
+const pipelines = new VolumePipelines(
+  volumeOf,
+  () => new LoadPipeline(disk, (report) => port.postMessage(report)),
+)
 
 function add(request: LoadRequest): void {
-  pipeline.add({ ...request, files: request.files.map(withBuffer) })
+  pipelines.add({ ...request, files: request.files.map(withBuffer) })
 }
 
 /** A buffer arrives as a plain array of bytes. */
@@ -103,7 +118,7 @@ function work(request: LoadRequest, words: Int32Array): void {
     for (let next = receiveMessageOnPort(port); next; next = receiveMessageOnPort(port)) {
       add(next.message as LoadRequest)
     }
-  } while (pipeline.step())
+  } while (pipelines.step())
 }
 
 nameThread('agena-loader')
