@@ -23,10 +23,12 @@ const REQUEST_BYTES_MIN = 32 * KIB
 const REQUEST_BYTES_MAX = 256 * KIB
 /** On a slow disk, bytes count for more than CPU time. */
 const SLOW_REQUEST_BYTES_MIN = 16 * KIB
-/** The bandwidth of a usual volume, until a sample tells. */
-const USUAL_BYTES_PER_MS = 125_000
+/** The bandwidth of a small volume, until a sample tells. Shards that share one see even less. */
+const GUESSED_BYTES_PER_MS = 30_000
 /** Below this, a disk takes long to replace the page cache. */
 const FAST_BYTES_PER_MS = 200_000
+/** A volume with fewer requests is taken for slow, until a sample tells its bandwidth. */
+const FAST_COUNT_PER_MS = 4
 /** A sample has so much waiting, and either so many requests or so many bytes. */
 const SAMPLE_MS = 100
 const SAMPLE_COUNT = 16
@@ -177,7 +179,7 @@ export class DiskLimits {
   update(nowMs: number): void {
     const requests = this.#requests.at(nowMs) ?? Number.POSITIVE_INFINITY
     const bytes = this.#bytes.at(nowMs)
-    const worthBytes = (bytes ?? USUAL_BYTES_PER_MS) / requests
+    const worthBytes = (bytes ?? GUESSED_BYTES_PER_MS) / requests
     const isSlow = bytes !== undefined && bytes < FAST_BYTES_PER_MS
     const leastBytes = isSlow ? SLOW_REQUEST_BYTES_MIN : REQUEST_BYTES_MIN
     this.requestBytes = clamp(worthBytes, leastBytes, REQUEST_BYTES_MAX)
@@ -189,7 +191,7 @@ export class DiskLimits {
     this.windowBytesMax = clamp(deepBytes, USUAL_WINDOW_BYTES, DEEP_BYTES_MAX)
     const bytesMax = Math.max(this.windowBytesMax, IN_FLIGHT_BYTES_MAX)
     this.inFlightBytesMax = clamp(inFlightBytes, IN_FLIGHT_BYTES_MIN, bytesMax)
-    this.isFast = bytes === undefined ? this.requestBytes === REQUEST_BYTES_MIN : !isSlow
+    this.isFast = bytes === undefined ? requests >= FAST_COUNT_PER_MS : !isSlow
     const maySweep = this.hasBandwidthToSpare && !this.#hasFailed && !this.isBesideFlushes
     this.sweepBytes = maySweep ? this.inFlightBytesMax / 2 : 0
   }

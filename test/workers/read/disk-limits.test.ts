@@ -314,6 +314,13 @@ test('so do requests that have found their pages in memory', () => {
   expect(limits.requestBytes).toBe(256 * KIB)
 })
 
+test('a shard that gets 270 requests per second guesses no blocks for three records', () => {
+  const limits = new DiskLimits()
+  limits.note(requests(32, 2 * KIB), 118, 0)
+  expect(3 * limits.requestBytes).toBeLessThan(512 * KIB)
+  expect(limits.isFast).toBe(false)
+})
+
 test('a volume that serves small and large requests at once misleads it only briefly', () => {
   const limits = new DiskLimits()
   // 1,000 IOPS and 30 MB/s.

@@ -170,11 +170,11 @@ it.each([
   const limits = new DiskLimits()
   const blocks = new DenseBlocks(limits)
   const extents = extentsOf([spread(1000, row.spacing)])
-  // 500 requests per second, and then 15 MB.
-  limits.note(new Array(50).fill({ askedBytes: KIB, holeCount: 0 }), 100, 1)
+  // 200 requests per second, and then 10 MB.
+  limits.note(new Array(20).fill({ askedBytes: KIB, holeCount: 0 }), 100, 1)
   blocks.add(extents, 1)
   expect(blocks.take(extents[0]!, 1)).toBe(0)
-  limits.note(new Array(8).fill({ askedBytes: BLOCK_BYTES, holeCount: 0 }), 280, 2)
+  limits.note(new Array(8).fill({ askedBytes: BLOCK_BYTES, holeCount: 0 }), 420, 2)
   blocks.review(2)
   expect(blocks.take(extents[500]!, 2) !== undefined).toBe(row.isTaken)
 })
