@@ -5,8 +5,9 @@
 import { performance } from '../../engine/base/real-timers.ts'
 import type { LoadPipeline, LoadRequest } from './load-pipeline.ts'
 
-/** A fast volume takes several steps in its turn, since each of a slow one takes longer. */
-const TURN_MS = 1
+/** A turn lasts as long as the step before it, so a slow volume takes at most half of the time. */
+const TURN_MS_MIN = 1
+const TURN_MS_MAX = 100
 
 /** @returns undefined if the file cannot be examined. Its load then reports why. */
 export type VolumeOf = (path: string) => number | undefined
@@ -19,6 +20,7 @@ export class VolumePipelines {
   readonly #busy: LoadPipeline[] = []
   #last: { readonly path: string; readonly pipeline: LoadPipeline } | undefined
   #turnEndMs = 0
+  #stepMs = 0
 
   constructor(volumeOf: VolumeOf, create: () => LoadPipeline) {
     this.#volumeOf = volumeOf
@@ -37,15 +39,16 @@ export class VolumePipelines {
   /** See {@link LoadPipeline.step}. */
   step(): boolean {
     const busy = this.#busy
+    const nowMs = performance.now()
     if (busy.length > 1) {
-      const nowMs = performance.now()
       if (nowMs >= this.#turnEndMs) {
         busy.push(busy.shift()!)
-        this.#turnEndMs = nowMs + TURN_MS
+        this.#turnEndMs = nowMs + Math.min(Math.max(this.#stepMs, TURN_MS_MIN), TURN_MS_MAX)
       }
       for (const pipeline of busy.slice(1)) pipeline.fill(nowMs)
     }
     if (busy[0]?.step() === false) busy.shift()
+    this.#stepMs = performance.now() - nowMs
     return busy.length > 0
   }
 

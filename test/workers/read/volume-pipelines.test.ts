@@ -43,14 +43,19 @@ function twoVolumes() {
     read: () => true,
   }
   const ended: number[] = []
-  const create = () => new LoadPipeline(disk, ({ id }) => ended.push(id))
+  const endedMs: number[] = []
+  const create = () =>
+    new LoadPipeline(disk, ({ id }) => {
+      ended.push(id)
+      endedMs[id] = nowMs
+    })
   const pipelines = new VolumePipelines(Number, create)
   const add = (id: number, volume: number, ranges: number[]) =>
     pipelines.add({ id, files: [{ path: `${volume}`, ranges }] })
   const run = () => {
     while (pipelines.step());
   }
-  return { add, askedBytes, ended, run }
+  return { add, askedBytes, ended, endedMs, run }
 }
 
 const sparse = (first: number, length: number) =>
@@ -73,4 +78,13 @@ test.each([FAST, SLOW])('a long load on volume %i does not hold up the other one
   add(2, 1 - volume, sparse(0, 32))
   run()
   expect(ended).toEqual([2, 1])
+})
+
+test('a slow volume takes at most half of the time, and is kept busy', () => {
+  const { add, endedMs, run } = twoVolumes()
+  add(FAST, FAST, [0, 1000 * MIB])
+  add(SLOW, SLOW, sparse(0, 2000))
+  run()
+  expect(endedMs[FAST]! / ((1000 * MIB) / COSTS[FAST]!.bytesPerMs)).toBeLessThan(2.1)
+  expect(endedMs[SLOW]! / (2000 * COSTS[SLOW]!.requestMs)).toBeLessThan(1.1)
 })
