@@ -13,6 +13,8 @@ export const IN_FLIGHT_BYTES_MAX = 2 * MIB
 const IN_FLIGHT_MS = 50
 const IN_FLIGHT_COUNT_MIN = 8
 const IN_FLIGHT_BYTES_MIN = MIB
+/** While flushes are awaited, a disk gets only the bytes of this time. */
+const FLUSH_WAIT_MS = 2
 /** A disk that reads more in this time gets up to that many bytes, or it would be idle. */
 const DEEP_MS = 8
 const DEEP_BYTES_MAX = 4 * MIB
@@ -91,7 +93,7 @@ export class DiskLimits {
   sweepBytes = 0
   /** The largest read-ahead of the kernel that a sweep may use. */
   windowBytesMax = USUAL_WINDOW_BYTES
-  /** Set by its owner. Flushes queue behind reads, so nothing is swept or read deep meanwhile. */
+  /** Set by its owner. Flushes queue behind reads, so fewer bytes are in flight meanwhile. */
   isBesideFlushes = false
   /** How often a sample of the bandwidth has shown that {@link requestBytes} was far too high. */
   correctionCount = 0
@@ -186,7 +188,7 @@ export class DiskLimits {
     // An unknown disk begins with the requests of one sample.
     const count = Math.min(this.#requests.last * IN_FLIGHT_MS, SAMPLE_COUNT + this.#endedCount)
     this.inFlightCountMax = clamp(count, IN_FLIGHT_COUNT_MIN, IN_FLIGHT_COUNT_MAX)
-    const inFlightBytes = this.#bytes.last * IN_FLIGHT_MS
+    const inFlightBytes = this.#bytes.last * (this.isBesideFlushes ? FLUSH_WAIT_MS : IN_FLIGHT_MS)
     const deepBytes = this.isBesideFlushes ? 0 : (bytes ?? 0) * DEEP_MS
     this.windowBytesMax = clamp(deepBytes, USUAL_WINDOW_BYTES, DEEP_BYTES_MAX)
     const bytesMax = Math.max(this.windowBytesMax, IN_FLIGHT_BYTES_MAX)

@@ -275,8 +275,8 @@ test('the largest messages, far apart, get no large read-ahead', () => {
   expect(volume.windowBytesMax).toBe(MIB)
 })
 
-test('a flush finds little ahead of it, also on a fast disk', () => {
-  const volume = new Volume(100_000, 600e6)
+test.each([250e6, 600e6])('a flush finds little ahead of it at %i bytes per second', (rate) => {
+  const volume = new Volume(100_000, rate)
   const pipeline = new LoadPipeline(volume, () => undefined)
   for (let id = 0; id < 400; id += 1) {
     const files = [{ path: 'log', ranges: [id * 4 * MIB, 4 * MIB] }]
