@@ -13,7 +13,7 @@ export const IN_FLIGHT_BYTES_MAX = 2 * MIB
 const IN_FLIGHT_MS = 50
 const IN_FLIGHT_COUNT_MIN = 8
 const IN_FLIGHT_BYTES_MIN = MIB
-/** While flushes are awaited, a disk gets only the bytes of this time. */
+/** With sync flush, a disk gets only the bytes of this time. */
 const FLUSH_WAIT_MS = 2
 /** A disk that reads more in this time gets up to that many bytes, or it would be idle. */
 const DEEP_MS = 8
@@ -47,6 +47,12 @@ export const SAMPLE_VALID_MS = 10_000
 const SAMPLE_ERROR = 2
 /** So many low samples in a row show another volume, or one whose burst has ended. */
 const LOW_COUNT_MAX = 3
+
+/**
+ * How often somebody waits for a flush, which queues behind the reads. Any end the sweeps and the
+ * deep queue. Those of each send are also worth a part of the catch-up's speed.
+ */
+export type Flushes = 'occasional' | 'each send'
 
 export interface EndedRequest {
   /** 0 when another request has covered it. */
@@ -93,8 +99,8 @@ export class DiskLimits {
   sweepBytes = 0
   /** The largest read-ahead of the kernel that a sweep may use. */
   windowBytesMax = USUAL_WINDOW_BYTES
-  /** Set by its owner. Flushes queue behind reads, so fewer bytes are in flight meanwhile. */
-  isBesideFlushes = false
+  /** Set by its owner. */
+  flushes: Flushes | undefined
   /** How often a sample of the bandwidth has shown that {@link requestBytes} was far too high. */
   correctionCount = 0
   readonly #requests = new Rate()
@@ -188,13 +194,14 @@ export class DiskLimits {
     // An unknown disk begins with the requests of one sample.
     const count = Math.min(this.#requests.last * IN_FLIGHT_MS, SAMPLE_COUNT + this.#endedCount)
     this.inFlightCountMax = clamp(count, IN_FLIGHT_COUNT_MIN, IN_FLIGHT_COUNT_MAX)
-    const inFlightBytes = this.#bytes.last * (this.isBesideFlushes ? FLUSH_WAIT_MS : IN_FLIGHT_MS)
-    const deepBytes = this.isBesideFlushes ? 0 : (bytes ?? 0) * DEEP_MS
+    const inFlightBytes =
+      this.#bytes.last * (this.flushes === 'each send' ? FLUSH_WAIT_MS : IN_FLIGHT_MS)
+    const deepBytes = this.flushes === undefined ? (bytes ?? 0) * DEEP_MS : 0
     this.windowBytesMax = clamp(deepBytes, USUAL_WINDOW_BYTES, DEEP_BYTES_MAX)
     const bytesMax = Math.max(this.windowBytesMax, IN_FLIGHT_BYTES_MAX)
     this.inFlightBytesMax = clamp(inFlightBytes, IN_FLIGHT_BYTES_MIN, bytesMax)
     this.isFast = bytes === undefined ? requests >= FAST_COUNT_PER_MS : !isSlow
-    const maySweep = this.hasBandwidthToSpare && !this.#hasFailed && !this.isBesideFlushes
+    const maySweep = this.hasBandwidthToSpare && !this.#hasFailed && this.flushes === undefined
     this.sweepBytes = maySweep ? this.inFlightBytesMax / 2 : 0
   }
 }

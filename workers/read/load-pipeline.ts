@@ -14,6 +14,7 @@ import { BLOCK_BYTES, DenseBlocks, type Sweep } from './dense-blocks.ts'
 import {
   DiskLimits,
   type EndedRequest,
+  type Flushes,
   IN_FLIGHT_BYTES_MAX,
   IN_FLIGHT_COUNT_MAX,
 } from './disk-limits.ts'
@@ -36,8 +37,8 @@ export const LoadWord = { STEP_COUNT: 0, THREAD_ID: 1 } as const
 export interface LoadRequest {
   readonly id: number
   readonly files: readonly FileRanges[]
-  /** Whether somebody is likely to wait for a flush meanwhile. @default false */
-  readonly isBesideFlushes?: boolean
+  /** @default none is expected */
+  readonly flushes?: Flushes | undefined
 }
 
 export interface LoadFailure {
@@ -123,12 +124,12 @@ export class LoadPipeline {
     this.#onReport = onReport
   }
 
-  add({ id, files, isBesideFlushes = false }: LoadRequest): void {
+  add({ id, files, flushes }: LoadRequest): void {
     const extents = extentsOf(files)
     const isVerified = files.every((file) => file.checks !== undefined && file.mapped !== undefined)
     const job = { extents, report: { id, isVerified }, announcedCount: 0, endedCount: 0 }
     const nowMs = performance.now()
-    this.#limits.isBesideFlushes = isBesideFlushes
+    this.#limits.flushes = flushes
     this.#limits.update(nowMs)
     if (files[0]?.checks === 'regions' && !this.#limits.hasBandwidthToSpare) {
       return this.#onReport({ id, isVerified: false, isDeclined: true })

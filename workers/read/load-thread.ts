@@ -8,6 +8,7 @@ import { clearTimeout, setTimeout } from '../../engine/base/real-timers.ts'
 import { startThread } from '../../engine/base/supervised-thread.ts'
 import { isRunnable } from '../../engine/base/thread-state.ts'
 import { storeThreadOptions } from '../threads/thread-script.ts'
+import type { Flushes } from './disk-limits.ts'
 import { type LoadReport, type LoadRequest, LoadWord } from './load-pipeline.ts'
 import type { FileRanges } from './load-plan.ts'
 
@@ -66,8 +67,8 @@ export class LoadThread {
     return isLong && this.#pending.size > 0 && !this.#hasStepped
   }
 
-  load(files: readonly FileRanges[], isBesideFlushes: boolean): ThreadLoad {
-    const request: LoadRequest = { id: ++this.#lastId, files, isBesideFlushes }
+  load(files: readonly FileRanges[], flushes: Flushes | undefined): ThreadLoad {
+    const request: LoadRequest = { id: ++this.#lastId, files, flushes }
     const pending: Pending = { report: deferred() }
     const report = pending.report.promise
     this.#worker.postMessage(request)

@@ -42,7 +42,9 @@ export type LoadFiles = (
   onLingering?: OnLingering,
 ) => Promise<boolean>
 
-export interface LoadListeners {
+export interface LoadOptions {
+  /** Of the store that has the files. @default false */
+  readonly isFlushSync?: boolean
   /** Is told why the load was left to the pool, which is slower. */
   readonly onThreadFailure?: (failure: StoreError) => void
   readonly onLingering?: OnLingering | undefined
@@ -64,9 +66,9 @@ export class Loader {
   }
 
   /** See {@link LoadFiles}. */
-  async load(files: readonly FileRanges[], listeners: LoadListeners = {}): Promise<boolean> {
+  async load(files: readonly FileRanges[], options: LoadOptions = {}): Promise<boolean> {
     const { failure, isDeclined, isShort, isVerified } =
-      (await this.#loadInThread(files, listeners)) ?? (await this.#loadInPool(files))
+      (await this.#loadInThread(files, options)) ?? (await this.#loadInPool(files))
     if (failure !== undefined) {
       const { message, code } = failure
       throw unreadable(failure, Object.assign(new Error(message), { code }))
@@ -93,12 +95,13 @@ export class Loader {
   /** @returns undefined to leave the load to the pool */
   async #loadInThread(
     files: readonly FileRanges[],
-    { onLingering, onThreadFailure }: LoadListeners,
+    { isFlushSync, onLingering, onThreadFailure }: LoadOptions,
   ): Promise<Outcome | undefined> {
     try {
       const thread = this.#threadFor(files)
       if (thread === undefined) return undefined
-      const load = thread.load(files, performance.now() < this.#flushesUntilMs)
+      const expected = performance.now() < this.#flushesUntilMs ? 'occasional' : undefined
+      const load = thread.load(files, isFlushSync === true ? 'each send' : expected)
       for (;;) {
         const report = await load.reportOrStall()
         if (report !== undefined) return report

@@ -534,11 +534,10 @@ export class ThreadedStore extends Lifecycle {
   async #load(files: readonly FileRanges[], onLingering?: OnLingering): Promise<boolean> {
     const { failures } = this.#store
     this.#scrub.giveWay()
-    // A send may come at any moment, also to another shard.
-    if (this.#config.flush === 'sync') loader.expectFlushes()
+    const isFlushSync = this.#config.flush === 'sync'
     try {
       const onThreadFailure = (failure: StoreError) => failures.report(failure)
-      return await loader.load(files, { onThreadFailure, onLingering })
+      return await loader.load(files, { isFlushSync, onThreadFailure, onLingering })
     } catch (error) {
       throw failures.report(error)
     }

@@ -280,7 +280,7 @@ test.each([250e6, 600e6])('a flush finds little ahead of it at %i bytes per seco
   const pipeline = new LoadPipeline(volume, () => undefined)
   for (let id = 0; id < 400; id += 1) {
     const files = [{ path: 'log', ranges: [id * 4 * MIB, 4 * MIB] }]
-    pipeline.add({ id, files, isBesideFlushes: true })
+    pipeline.add({ id, files, flushes: 'each send' })
     while (pipeline.step());
   }
   expect(volume.sweptBytes).toBe(0)
@@ -358,6 +358,19 @@ test('only a disk that has shown its speed gets more bytes in flight', () => {
     return limits.inFlightBytesMax / MIB
   }
   expect([limitAfter(100), limitAfter(800), limitAfter(100, SAMPLE_VALID_MS)]).toEqual([4, 2, 2])
+})
+
+test.each([
+  [undefined, 250, 2],
+  [undefined, 600, 4],
+  ['occasional', 250, 2],
+  ['occasional', 600, 2],
+  ['each send', 250, 1],
+] as const)('with flushes %s, %i MB/s get %i MiB in flight', (flushes, megabytes, mib) => {
+  const limits = Object.assign(new DiskLimits(), { flushes })
+  limits.note(requests(megabytes * 2, 500_000), 1000, 0)
+  expect(limits.inFlightBytesMax).toBe(mib * MIB)
+  expect(limits.sweepBytes > 0).toBe(flushes === undefined)
 })
 
 test('a sample expires, since large requests would never correct it', () => {

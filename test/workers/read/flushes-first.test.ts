@@ -9,33 +9,31 @@ import { temporaryFolder } from '../../helpers/temporary-folder.ts'
 
 const ECHOING_THREAD = `
   import { parentPort as port } from 'node:worker_threads'
-  port.once('message', () => port.on('message', ({ id, isBesideFlushes }) => {
-    port.postMessage({ id, isVerified: isBesideFlushes })
+  port.once('message', () => port.on('message', ({ id, flushes }) => {
+    port.postMessage({ id, failure: { code: flushes } })
   }))`
 
 test.skipIf(isPortableRun)('loads give way until flushes have paused', async () => {
   const now = vi.spyOn(performance, 'now').mockReturnValue(1000)
   onTestFinished(() => now.mockRestore())
   const own = new Loader(new URL(`data:text/javascript,${encodeURIComponent(ECHOING_THREAD)}`))
-  const givesWay = () => own.load([{ path: 'log', ranges: [0, 8 * MIB] }])
-  expect(await givesWay()).toBe(false)
+  const flushes = (isFlushSync = false) =>
+    own.load([{ path: 'log', ranges: [0, 8 * MIB] }], { isFlushSync }).catch((e) => e.cause.code)
+  expect([await flushes(), await flushes(true)]).toEqual([undefined, 'each send'])
   own.expectFlushes()
-  expect(await givesWay()).toBe(true)
+  expect([await flushes(), await flushes(true)]).toEqual(['occasional', 'each send'])
   now.mockReturnValue(4000)
-  expect(await givesWay()).toBe(false)
+  expect(await flushes()).toBeUndefined()
 })
 
-test.each([
-  ['async', 0],
-  ['sync', 1],
-] as const)('with %s flush, a load expects flushes %i times', async (flush, count) => {
+test.each(['async', 'sync'] as const)('a store with %s flush tells the loader', async (flush) => {
   using folder = temporaryFolder()
   await using store = await ThreadedStore.open(folder.path, { segmentBytes: 8 * MIB, flush })
-  const expectFlushes = vi.spyOn(loader, 'expectFlushes')
-  onTestFinished(() => expectFlushes.mockRestore())
+  const spies = [vi.spyOn(loader, 'load'), vi.spyOn(loader, 'expectFlushes')] as const
+  onTestFinished(() => spies.forEach((spy) => spy.mockRestore()))
   const { path } = store.log.segments.first!
   await store.reads.loadFiles([{ path, position: 0, lengthBytes: 1 }])
-  expect(expectFlushes).toHaveBeenCalledTimes(count)
+  expect(spies[0].mock.lastCall?.[1]?.isFlushSync).toBe(flush === 'sync')
   store.wantFlush(1)
-  expect(expectFlushes).toHaveBeenCalledTimes(count + 1)
+  expect(spies[1]).toHaveBeenCalledOnce()
 })
