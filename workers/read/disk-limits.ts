@@ -49,8 +49,8 @@ const SAMPLE_ERROR = 2
 const LOW_COUNT_MAX = 3
 
 /**
- * How often somebody waits for a flush, which queues behind the reads. Any end the sweeps and the
- * deep queue. Those of each send are also worth a part of the catch-up's speed.
+ * How often somebody waits for a flush, which queues behind the reads. Both kinds end the sweeps
+ * and the deep queue. If each send waits, the catch-up also gives up a part of its speed.
  */
 export type Flushes = 'occasional' | 'each send'
 
