@@ -166,11 +166,13 @@ function tryNamespaces(suite: Suite): void {
     await using consumer = await collect(suite, inside, bodies)
     await expect.poll(() => bodies.length, { timeout: CONSUME_TIMEOUT_MS }).toBe(2)
     expect(bodies.sort()).toEqual(['Named Named from Java', 'Named Named from ours'])
-    expect(consumer.assigned.map(({ topic }) => topic).sort()).toEqual(['%RETRY%G-named', 'Named'])
+    // The first heartbeat creates the retry topic, whose route may come after the messages.
+    const wait = { timeout: CONSUME_TIMEOUT_MS }
+    const assigned = () => consumer.assigned.map(({ topic }) => topic).sort()
+    await expect.poll(assigned, wait).toEqual(['%RETRY%G-named', 'Named'])
     const words = ['-n', nameServer, '-g', `${NAMESPACE}%G-named`]
     const progress = async (): Promise<string> =>
       (await suite.toolbox.admin('consumerProgress', ...words)).stdout
-    const wait = { timeout: CONSUME_TIMEOUT_MS }
     await expect.poll(progress, wait).toContain(`${NAMESPACE}%Named`)
   })
 }
