@@ -42,7 +42,11 @@ export async function liteAutoCommit(stage: Stage): Promise<unknown> {
   return { polled: sortedBodies(polled), again: sortedBodies(await second.pollAll(topic, 1)) }
 }
 
-/** Reads assigned queues from chosen offsets and times. */
+/**
+ * Reads assigned queues from chosen offsets and times. Each seek follows an empty poll, when the
+ * pull waits at the broker. RocketMQ's client can lose a seek that meets a pull task between two
+ * pulls: the task that the seek cancels takes the new offset with it.
+ */
 export async function liteAssign(stage: Stage): Promise<unknown> {
   const topic = await stage.createTopic(2)
   const producer = await stage.producer()
@@ -62,7 +66,7 @@ export async function liteAssign(stage: Stage): Promise<unknown> {
     { name: 'last', place: { to: 'last' }, restCount: 0 },
     { name: 'time', place: { atMs }, restCount: 2 },
   ]
-  const facts: Record<string, unknown> = {}
+  const facts: Record<string, unknown> = { assigned: sortedBodies(await lite.pollAll(topic, 7)) }
   for (const { name, place, restCount } of places) {
     await lite.do({ action: 'seek', ...queue, ...(place as { readonly to: number }) })
     facts[name] = sortedBodies(await lite.pollAll(topic, restCount))
