@@ -112,6 +112,8 @@ function withBuffer(file: FileRanges): FileRanges {
 }
 
 function work(request: LoadRequest, words: Int32Array): void {
+  // Finding the volume may hang, and a thread without a step counts as still starting.
+  Atomics.add(words, LoadWord.STEP_COUNT, 1)
   add(request)
   do {
     Atomics.add(words, LoadWord.STEP_COUNT, 1)

@@ -1,4 +1,5 @@
 /** A read that hangs delays only the readers of its data, in the pool and in the thread. */
+import { setEnvironmentData } from 'node:worker_threads'
 import { expect, it } from 'vitest'
 import { deferred } from '../../../engine/base/deferred.ts'
 import { KIB, MIB } from '../../../engine/base/units.ts'
@@ -14,6 +15,19 @@ const HANGING_THREAD = `
     if (mapped) Atomics.wait(new Int32Array(mapped.buffer), 0, 0, 60_000)
     port.postMessage({ id, isVerified: true })
   }))`
+
+/** The real thread, where a look at the file `unreachable` takes until the gate is set. */
+const UNREACHABLE_THREAD = `
+  import fs from 'node:fs'
+  import { syncBuiltinESMExports } from 'node:module'
+  import { getEnvironmentData } from 'node:worker_threads'
+  const { statSync } = fs
+  fs.statSync = (path, ...rest) => {
+    if (path === 'unreachable') Atomics.wait(getEnvironmentData('gate'), 0, 0, 60_000)
+    return statSync(path, ...rest)
+  }
+  syncBuiltinESMExports()
+  await import(${JSON.stringify(new URL('../../../workers/read/load-worker.js', import.meta.url))})`
 
 /** Reads of the first `hangingBytes` wait for `end`. */
 function hangingPool(hangingBytes: number) {
@@ -70,4 +84,21 @@ it.skipIf(isPortableRun)('overtakes a thread that hangs, and returns to it later
   await Promise.all(neighbours)
   await expect.poll(() => loader.load(at(MIB))).toBe(true)
   end()
+})
+
+it.skipIf(isPortableRun)('overtakes a thread whose first volume does not answer', async () => {
+  const script = new URL(`data:text/javascript,${encodeURIComponent(UNREACHABLE_THREAD)}`)
+  const loader = new Loader(script, hangingPool(0).pool)
+  const gate = new Int32Array(new SharedArrayBuffer(4))
+  setEnvironmentData('gate', gate)
+  const lingering: Promise<unknown>[] = []
+  const first = loader.load([{ ...at(0, 200)[0]!, path: 'unreachable' }])
+  await loader.load(at(MIB), { onLingering: (work) => lingering.push(work) })
+  await first
+
+  Atomics.store(gate, 0, 1)
+  Atomics.notify(gate, 0)
+  expect(await Promise.all(lingering)).toContainEqual(
+    expect.objectContaining({ failure: expect.objectContaining({ code: 'ENOENT' }) }),
+  )
 })
