@@ -33,6 +33,8 @@ export interface SlowDiskOptions {
   readonly readLimits?: ReadLimits | undefined
   /** Added to each read, write and flush. @default 1 */
   readonly latencyMs?: number
+  /** The device's `read_ahead_kb`. @default 128, as Linux gives an SSD */
+  readonly readAheadKib?: number | undefined
   /** @default 16 */
   readonly gibibytes?: number
   /** The image's place. On a tmpfs, no real disk adds latency. @default the temporary folder */
@@ -57,9 +59,12 @@ export class SlowDisk implements Disposable {
   readonly path: string
   readonly #folder: string
   readonly #device: string
+  /** A loop device keeps its read-ahead from one use to the next. */
+  #formerAheadSectors: string | undefined
 
   constructor(options: SlowDiskOptions = {}) {
     const { latencyMs = 1, gibibytes = 16, parent = tmpdir(), readLimits = UNLIMITED } = options
+    const { readAheadKib = 128 } = options
     this.#folder = mkdtempSync(join(parent, 'agena-slow-disk-'))
     this.path = join(this.#folder, 'disk')
     try {
@@ -67,6 +72,8 @@ export class SlowDisk implements Disposable {
       run('truncate', '-s', `${gibibytes}G`, image)
       run('mkfs.ext4', '-q', '-m0', '-b4096', image)
       this.#device = this.#mount(image, latencyMs, readLimits)
+      this.#formerAheadSectors = run('blockdev', '--getra', this.#device)
+      run('blockdev', '--setra', `${(readAheadKib * 1024) / SECTOR_BYTES}`, this.#device)
     } catch (error) {
       this[Symbol.dispose]()
       throw error
@@ -81,6 +88,9 @@ export class SlowDisk implements Disposable {
   }
 
   [Symbol.dispose](): void {
+    const sectors = this.#formerAheadSectors
+    this.#formerAheadSectors = undefined
+    if (sectors !== undefined) spawnSync('blockdev', ['--setra', sectors, this.#device])
     spawnSync('umount', ['--lazy', this.path])
     rmSync(this.#folder, { recursive: true, force: true })
   }

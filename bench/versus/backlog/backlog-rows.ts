@@ -85,6 +85,10 @@ export const backlogRows: readonly Row[] = [
       ),
     ),
   ]),
+  ...VARIANTS.filter(([, , , own]) => own === DENSE).map(([id, title, use]) => {
+    const own = { ...DENSE, contenders: BROKERS }
+    return backlogRow(`ahead-${id}`, `large read-ahead: ${title}`, { disk: 'ahead', ...use }, own)
+  }),
   ...[ALONE, MANY].map(memoryRow),
   ...(['3000-iops', '100-iops'] as const).flatMap((disk) =>
     [KIB, 16 * KIB].flatMap((bodyBytes) =>

@@ -36,8 +36,11 @@ export const CAPPED_DISKS = {
 
 export type CappedDisk = keyof typeof CAPPED_DISKS
 
-/** `slow` has 1 ms of latency, and no limits. */
-export type BacklogDisk = 'local' | 'slow' | CappedDisk
+/** Recent kernels give this `read_ahead_kb` to disks that report themselves as rotational. */
+export const LARGE_READ_AHEAD_KIB = 2_560
+
+/** `slow` has 1 ms of latency, and no limits. `ahead` is the same with a large read-ahead. */
+export type BacklogDisk = 'local' | 'slow' | 'ahead' | CappedDisk
 
 /** The settings in which brokers of the comparison differ. */
 export interface SideShape {

@@ -16,7 +16,14 @@ import { startAgena } from './agena.ts'
 import { startJava } from './java.ts'
 import { createProtection, type Protection } from './protection.ts'
 import { NotInstalledError, type ServerName } from './server.ts'
-import { type BacklogDisk, CAPPED_DISKS, type Side, type SideName, type SideShape } from './side.ts'
+import {
+  type BacklogDisk,
+  CAPPED_DISKS,
+  LARGE_READ_AHEAD_KIB,
+  type Side,
+  type SideName,
+  type SideShape,
+} from './side.ts'
 
 /** The loads of a warm-up, in which the brokers compile their code. */
 const WARM_UP = [
@@ -54,8 +61,9 @@ function mountDisk(kind: BacklogDisk = 'local'): SlowDisk | undefined {
   if (kind === 'local') return undefined
   const why = whyNoSlowDisk()
   if (why !== '') throw new NotInstalledError(`no disk with latency${why}`)
-  const readLimits = kind === 'slow' ? undefined : CAPPED_DISKS[kind]
-  const disk = new SlowDisk({ gibibytes: 64, parent: '/dev/shm', readLimits })
+  const readLimits = kind === 'slow' || kind === 'ahead' ? undefined : CAPPED_DISKS[kind]
+  const readAheadKib = kind === 'ahead' ? LARGE_READ_AHEAD_KIB : undefined
+  const disk = new SlowDisk({ gibibytes: 64, parent: '/dev/shm', readLimits, readAheadKib })
   process.once('exit', () => disk[Symbol.dispose]())
   return disk
 }
