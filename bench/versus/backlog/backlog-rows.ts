@@ -27,6 +27,8 @@ const LONG = { ...RARE, name: 'Long', messageCount: 10 * RARE.messageCount }
 const LONGER = { ...RARE, name: 'Longer', messageCount: 2 * LONG.messageCount }
 const ALONE = { ...RARE, name: 'Alone', share: 1, messageCount: 256_000 }
 const TENTH = { ...RARE, name: 'Tenth', share: 0.1, messageCount: 32_000 }
+/** The catch-up of {@link TENTH} ends within a fifth of a second. */
+const LONG_TENTH = { ...TENTH, name: 'LongTenth', messageCount: 10 * TENTH.messageCount }
 const SPARSE = { ...RARE, name: 'Sparse', share: 0.001, messageCount: 1536 }
 const MANY = { ...ALONE, name: 'Many', topicCount: 250 }
 const DUE = { ...RARE, name: 'Due', messageCount: 8192 }
@@ -85,6 +87,12 @@ export const backlogRows: readonly Row[] = [
       ),
     ),
   ]),
+  backlogRow(
+    'local-tenfold',
+    `${BACKLOG_DISKS.local}: 10 %, ten times the backlog`,
+    { disk: 'local', layout: LONG_TENTH, use: 'pulls' },
+    { ...DENSE, contenders: BROKERS, store: 'tenfold' },
+  ),
   ...VARIANTS.filter(([, , , own]) => own === DENSE).map(([id, title, use]) => {
     const own = { ...DENSE, contenders: BROKERS }
     return backlogRow(`ahead-${id}`, `large read-ahead: ${title}`, { disk: 'ahead', ...use }, own)
