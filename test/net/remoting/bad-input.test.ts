@@ -49,6 +49,12 @@ async function expectServed(good: RawPeer, opaque: number): Promise<void> {
   expect(commands.at(-1)).toMatchObject({ opaque, code: 0 })
 }
 
+/** A peer can see the close before a network thread has reported it to the server. */
+async function whenDropped(server: RemotingServer, bad: RawPeer): Promise<void> {
+  await bad.whenClosed()
+  await until(() => server.connections.size === 1)
+}
+
 test.each<[string, string]>([
   ['a length word of 4 GiB', 'ffffffff'],
   ['a length word of 0', '00000000'],
@@ -63,10 +69,9 @@ test.each<[string, string]>([
   const [good, bad] = [await connect(server), await connect(server)]
   await expectServed(good, 1)
   bad.socket.write(Buffer.from(hex, 'hex'))
-  await bad.whenClosed()
+  await whenDropped(server, bad)
   expect(bad.commands).toEqual([])
   await expectServed(good, 2)
-  expect(server.connections.size).toBe(1)
 })
 
 test.each(rotating([1, 2, 3]))('random bytes and damaged frames (seed %i)', async (seed) => {
@@ -125,8 +130,8 @@ test('unfinished frames beyond the bound cost the connection that passes it', as
   const good = await connect(server)
   const bad = await connect(server)
   bad.socket.write(frame.subarray(0, 6 * MIB))
-  await bad.whenClosed()
-  expect(server.bufferedBytes).toBeLessThanOrEqual(4 * MIB)
+  await whenDropped(server, bad)
+  expect(server.bufferedBytes).toBe(0)
   await expectServed(good, 1)
 })
 
