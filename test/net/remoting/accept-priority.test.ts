@@ -4,7 +4,7 @@
  * of clients are simulated, turn by turn.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import { afterAll, beforeAll, expect, test, vi } from 'vitest'
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { RequestCode } from '../../../net/protocol/request-code.ts'
 import { acceptPriority } from '../../../net/remoting/accept-priority.ts'
 import { RemotingClient } from '../../../net/remoting/remoting-client.ts'
@@ -18,16 +18,6 @@ const [BUSY_COUNT, NEW_COUNT] = [4, 80]
 const TLS = { rejectUnauthorized: false }
 let issuer: Issuer
 let broker: RunningStandalone
-
-beforeAll(async () => {
-  issuer = await Issuer.make()
-  const { certPath: serverCertPath, keyPath: serverKeyPath } = await issuer.issue('broker')
-  broker = await RunningStandalone.start({ tls: { serverCertPath, serverKeyPath } })
-})
-afterAll(async () => {
-  await broker[Symbol.asyncDispose]()
-  await issuer[Symbol.asyncDispose]()
-})
 
 type Send = () => Promise<void>
 
@@ -47,33 +37,46 @@ function grpc(tls?: typeof TLS): Send {
   return async () => expect((await client.send('Busy', 'x')).status.code).toBe('OK')
 }
 
-test.each([
-  ['remoting', () => remoting(), () => remoting()],
-  ['TLS', () => remoting(TLS), () => remoting()],
-  ['gRPC', () => grpc(), () => remoting()],
-  ['gRPC with TLS', () => grpc(TLS), () => grpc()],
-])('busy clients of %s let new ones in', async (_, connectBusy, connectNew) => {
-  const busy = Array.from({ length: BUSY_COUNT }, connectBusy)
-  for (const send of busy) await send()
-  const startMs = performance.now()
-  using pauses = vi.spyOn(acceptPriority, 'add')
-  using _clock = vi
-    .spyOn(performance, 'now')
-    .mockImplementation(() => startMs + pauses.mock.calls.length)
-  const storm = { isOver: false }
-  const sending = busy.map(async (send) => {
-    let count = 0
-    for (; !storm.isOver; count += 1) await send()
-    return count
+// The broker ends before the simulations: its closing connections would be paused with theirs.
+describe('on a broker', () => {
+  beforeAll(async () => {
+    issuer = await Issuer.make()
+    const { certPath: serverCertPath, keyPath: serverKeyPath } = await issuer.issue('broker')
+    broker = await RunningStandalone.start({ tls: { serverCertPath, serverKeyPath } })
   })
-  await Promise.all(Array.from({ length: NEW_COUNT }, () => connectNew()())).finally(() => {
-    storm.isOver = true
+  afterAll(async () => {
+    await broker[Symbol.asyncDispose]()
+    await issuer[Symbol.asyncDispose]()
   })
-  const roundTrips = await Promise.all(sending)
-  expect(Math.max(...roundTrips)).toBeLessThan(NEW_COUNT / 4)
-  // In threads, the reads that move the clock depend on the system's scheduler.
-  if (process.env['AGENA_NETWORK_THREADS']) return
-  expect(Math.min(...roundTrips)).toBeGreaterThan(3)
+
+  test.each([
+    ['remoting', () => remoting(), () => remoting()],
+    ['TLS', () => remoting(TLS), () => remoting()],
+    ['gRPC', () => grpc(), () => remoting()],
+    ['gRPC with TLS', () => grpc(TLS), () => grpc()],
+  ])('busy clients of %s let new ones in', async (_, connectBusy, connectNew) => {
+    const busy = Array.from({ length: BUSY_COUNT }, connectBusy)
+    for (const send of busy) await send()
+    const startMs = performance.now()
+    using pauses = vi.spyOn(acceptPriority, 'add')
+    using _clock = vi
+      .spyOn(performance, 'now')
+      .mockImplementation(() => startMs + pauses.mock.calls.length)
+    const storm = { isOver: false }
+    const sending = busy.map(async (send) => {
+      let count = 0
+      for (; !storm.isOver; count += 1) await send()
+      return count
+    })
+    await Promise.all(Array.from({ length: NEW_COUNT }, () => connectNew()())).finally(() => {
+      storm.isOver = true
+    })
+    const roundTrips = await Promise.all(sending)
+    expect(Math.max(...roundTrips)).toBeLessThan(NEW_COUNT / 4)
+    // In threads, the reads that move the clock depend on the system's scheduler.
+    if (process.env['AGENA_NETWORK_THREADS']) return
+    expect(Math.min(...roundTrips)).toBeGreaterThan(3)
+  })
 })
 
 async function endStorm(): Promise<void> {
