@@ -214,6 +214,8 @@ test('abandoned receives take no message', async () => {
   const calls = Array.from({ length: 50 }, () => client.startReceive(group, topic))
   await client.roundTrip()
   for (const { stream } of calls) stream.close(8)
+  // Node.js lets a request overtake the cancellations that wait for a write to end.
+  await Promise.all(calls.map(({ ended }) => ended))
   await client.send(topic, 'kept')
   const [message] = await client.receive(group, topic)
   expect(message.systemProperties.deliveryAttempt).toBe(1)
