@@ -192,24 +192,28 @@ describe.skipIf(CHROMIUM_MISSING !== '')(`the console${CHROMIUM_MISSING}`, () =>
   })
 
   it('is Chinese in a Chinese browser, until its reader chooses English', async () => {
+    // After the skip above, the other console takes billing to be consuming for half a minute.
+    await using own = await ConsoleShop.open()
+    await own.leaveBehind('billing', 'Orders', true)
+    await using english = await browser.newPage()
     await using chinese = await browser.newPage({ locale: 'zh-CN' })
     const headline = () => chinese.locator('h1').first().textContent()
-    await open('/')
-    await chinese.goto(shop.url)
+    await english.goto(own.url)
+    await chinese.goto(own.url)
     await expect.poll(headline).toMatch(/^\w+ 在.*已堆积 .*：没有在线的消费者。$/)
     expect(await chinese.locator('html').getAttribute('lang')).toBe('zh-CN')
-    expect(await heading().textContent()).toMatch(/has a lag of/)
+    await expect.poll(() => english.locator('h1').first().textContent()).toMatch(/has a lag of/)
     // Only a later event of the stream can bring this group.
-    await shop.leaveBehind('latecomers', 'Orders', true)
+    await own.leaveBehind('latecomers', 'Orders', true)
     await chinese.getByRole('button', { name: 'latecomers' }).waitFor()
-    await chinese.goto(`${shop.url}/#/brokers?with=brokerClusterName`)
+    await chinese.goto(`${own.url}/#/brokers?with=brokerClusterName`)
     await chinese.getByText('集群名称。 重启后生效。').waitFor()
-    await chinese.goto(`${shop.url}/#/groups/nobody`)
+    await chinese.goto(`${own.url}/#/groups/nobody`)
     await chinese.getByText('可访问的 Broker 上都没有消费者组 nobody 的消费位点。').waitFor()
 
     await chinese.getByRole('button', { name: 'English' }).click()
     await chinese.getByText('No reachable broker has committed offsets').waitFor()
-    await chinese.goto(shop.url)
+    await chinese.goto(own.url)
     await expect.poll(headline).toMatch(/has a lag of/)
   })
 
