@@ -90,6 +90,8 @@ export type Work =
       /** For `live`: messages per second of the pulls. @default half their top speed */
       readonly catchUpRate?: number
       readonly groupCount?: number
+      /** For `pulls`: a control, see `touchFreeMemory`. @default false */
+      readonly isMemoryTouched?: boolean
       /** For `live`: the arguments of `agena bench`. */
       readonly liveWords?: readonly string[]
     }

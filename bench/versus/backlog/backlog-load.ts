@@ -3,7 +3,7 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Deferred, deferred } from '../../../engine/base/deferred.ts'
 import { systemErrorCode } from '../../../engine/base/errors.ts'
-import { KIB } from '../../../engine/base/units.ts'
+import { KIB, MIB } from '../../../engine/base/units.ts'
 import { WINDOW_IDLE_MS } from '../../../engine/read/read-windows.ts'
 import { CACHED_MS } from '../../../engine/read/resident-blocks.ts'
 import { sumOf } from '../../../net/cli/bench/statistics.ts'
@@ -20,6 +20,7 @@ import { runLoad } from '../loads/bench-command.ts'
 import type { Sample } from '../metrics.ts'
 import type { VersusOptions } from '../options.ts'
 import type { BacklogLayout, Contender, WorkOf } from '../row.ts'
+import { touchFreeMemory } from '../sides/page-supply.ts'
 import { brokerName, type Side } from '../sides/side.ts'
 import { warmUpMsOf } from '../sides/start-side.ts'
 import {
@@ -37,6 +38,8 @@ const LIVE_FLAGS = ['--size=1KiB', '--rate=1000', '--topic=Live']
 /** The time to store and evict timers before they are due. */
 const DUE_IN_MS = 12_000
 const POLL_MS = 10
+/** Twice the log of a dense backlog. */
+const TOUCHED_BYTES = 640 * MIB
 
 /** One catch-up. @returns the number of its messages */
 type Pass = () => number | Promise<number>
@@ -84,7 +87,8 @@ export async function measureBacklog(
       return { ...sample, cpuUs: undefined, rssAnonBytes: undefined }
     }
     default: {
-      if (use !== 'live') return measurePasses(side, drain, durationMs, 'disk')
+      const from = work.isMemoryTouched === true ? 'disk, into touched memory' : 'disk'
+      if (use !== 'live') return measurePasses(side, drain, durationMs, from)
       if (catchUpRate !== undefined) return measureBeside(side, work, catchUpRate, options)
       const top = await measurePasses(side, pullTenth, durationMs / 2, 'disk')
       return measureBeside(side, work, top.ratePerSecond! / 2, options)
@@ -153,13 +157,14 @@ async function measurePasses(
   side: Side,
   pass: Pass,
   durationMs: number,
-  from: 'disk' | 'memory' | 'as it is',
+  from: 'disk' | 'disk, into touched memory' | 'memory' | 'as it is',
 ): Promise<Sample> {
   const endMs = performance.now() + durationMs
   const sums = { ms: 0, idleMs: 0, cpuUs: 0, loopUs: 0, requests: 0, bytes: 0 }
   let count = 0
   do {
-    if (from === 'disk') await evict(side)
+    if (from.startsWith('disk')) await evict(side)
+    if (from === 'disk, into touched memory') touchFreeMemory(TOUCHED_BYTES)
     const [threads, reads] = [threadsUsOf(side.brokerPid), diskReadsOf(side.dataDirectory)]
     const [idleMs, startMs] = [hostIdleMs(), performance.now()]
     count += await pass()

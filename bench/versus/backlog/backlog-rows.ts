@@ -93,10 +93,8 @@ export const backlogRows: readonly Row[] = [
     { disk: 'local', layout: LONG_TENTH, use: 'pulls' },
     { ...DENSE, contenders: BROKERS, store: 'tenfold' },
   ),
-  ...VARIANTS.filter(([, , , own]) => own === DENSE).map(([id, title, use]) => {
-    const own = { ...DENSE, contenders: BROKERS }
-    return backlogRow(`ahead-${id}`, `large read-ahead: ${title}`, { disk: 'ahead', ...use }, own)
-  }),
+  ...denseRows('touched', 'touched memory', { disk: 'local', isMemoryTouched: true }),
+  ...denseRows('ahead', 'large read-ahead', { disk: 'ahead' }),
   ...[ALONE, MANY].map(memoryRow),
   ...(['3000-iops', '100-iops'] as const).flatMap((disk) =>
     [KIB, 16 * KIB].flatMap((bodyBytes) =>
@@ -115,6 +113,18 @@ function backlogRow(
   const common = { level: 'read', size, batch: 32, run: 'thorough' } as const
   const backlog = { kind: 'backlog', ...work } as const
   return createRow(`backlog-${id}`, `backlog, ${title}`, backlog, { ...common, ...own })
+}
+
+/** The dense rows again, under another condition. */
+function denseRows(
+  family: string,
+  name: string,
+  condition: Pick<WorkOf<'backlog'>, 'disk' | 'isMemoryTouched'>,
+): Row[] {
+  const own = { ...DENSE, contenders: BROKERS }
+  return VARIANTS.filter((variant) => variant[3] === DENSE).map(([id, title, use]) =>
+    backlogRow(`${family}-${id}`, `${name}: ${title}`, { ...condition, ...use }, own),
+  )
 }
 
 function memoryRow(layout: BacklogLayout): Row {

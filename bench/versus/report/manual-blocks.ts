@@ -218,6 +218,7 @@ export function backlogBlocks(results: Results): Blocks {
   return {
     'backlogs, local': `${ofDisk('local', 'local disk')}\n\n${origin}`,
     'backlogs, slow': ofDisk('slow', 'disk with 1 ms of latency'),
+    'backlogs, touched memory': ofDisk('touched', 'local disk, touched memory'),
     'backlogs, large read-ahead': ofDisk('ahead', '1 ms, large read-ahead'),
     'beside a backlog': figures.table(['p99', 'with the catch-up', 'without'], beside),
     'paced backlog': sideBySide(figures, 'p99', labelsOf('RocketMQ', 'backlog-paced'), SIDES, [
