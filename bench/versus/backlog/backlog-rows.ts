@@ -131,7 +131,7 @@ function memoryRow(layout: BacklogLayout): Row {
   const queueCount = QUEUE_COUNT * layout.topicCount
   const work = { disk: 'local', layout, use: 'pulls from memory' } as const
   const title = `from memory: ${queueCount.toLocaleString('en-US')} queues`
-  return backlogRow(`memory-${queueCount}`, title, work)
+  return backlogRow(`memory-${queueCount}`, title, work, { roundsFactor: DENSE.roundsFactor })
 }
 
 function cappedRow(disk: CappedDisk, bodyBytes: number, percent: number): Row {
