@@ -34,8 +34,9 @@ const MANY = { ...ALONE, name: 'Many', topicCount: 250 }
 const DUE = { ...RARE, name: 'Due', messageCount: 8192 }
 
 const WITH_CONTROLS = { contenders: [...BROKERS, 'Agena, in memory', 'bare reads'] } as const
-/** One round of a dense backlog can be twice as fast as the next. */
-const DENSE = { ...WITH_CONTROLS, roundsFactor: 3 } as const
+/** For figures that can double from one round to the next. */
+const VARYING = { roundsFactor: 3 } as const
+const DENSE = { ...WITH_CONTROLS, ...VARYING } as const
 const SCALED = { contenders: ['Agena', 'Agena, a tenth'], store: 'long' } as const
 const BESIDE = { contenders: ['Agena', 'Agena, no catch-up'], store: 'long' } as const
 const DELIVERIES = { layout: LONG, use: 'live', liveWords: ['e2e', '--connections=1'] } as const
@@ -50,11 +51,14 @@ const VARIANTS: readonly Variant[] = [
   ['topics', '250 topics at once', { layout: MANY, use: 'pulls' }, DENSE],
   ['timers', 'timers that come due, 2 %', { layout: DUE, use: 'timers' }],
   ['grpc', 'gRPC receive and ack, 2 %', { layout: RARE, use: 'grpc' }],
+]
+/** A slow disk keeps its stores in memory, so the rows of one large store follow each other. */
+const LARGE_VARIANTS: readonly Variant[] = [
   ['long', 'ten times the backlog', { layout: LONG, use: 'pulls' }, SCALED],
   ['readers', 'and ten times the readers', { layout: LONG, use: 'pulls', groupCount: 10 }, SCALED],
   ['live', 'deliveries, async flush', DELIVERIES, BESIDE],
-  ['synced', 'deliveries, sync flush', DELIVERIES, { ...BESIDE, level: 'sync' }],
   ['sends', 'sends, async flush', SENDS, BESIDE],
+  ['synced', 'deliveries, sync flush', DELIVERIES, { ...BESIDE, level: 'sync' }],
   ['flushes', 'sends, sync flush', SENDS, { ...BESIDE, level: 'sync' }],
 ]
 
@@ -73,19 +77,16 @@ const ROUND_COUNT = 128
 
 export const backlogRows: readonly Row[] = [
   ...(['local', 'slow'] as const).flatMap((disk) => [
-    ...VARIANTS.map(([id, title, use, own]) => {
-      const layout = disk === 'local' && use.use === 'live' ? LONGER : use.layout
-      const work = { disk, ...use, layout }
-      return backlogRow(`${disk}-${id}`, `${BACKLOG_DISKS[disk]}: ${title}`, work, own)
-    }),
+    ...VARIANTS.map((variant) => variantRow(disk, variant)),
     ...(['async', 'sync'] as const).map((flush) =>
       backlogRow(
         `paced-${disk}-${flush}`,
         `${BACKLOG_DISKS[disk]}: deliveries, ${flush} flush`,
         { disk, ...PACED },
-        flush === 'sync' ? { level: flush } : {},
+        flush === 'sync' ? { ...VARYING, level: flush } : VARYING,
       ),
     ),
+    ...LARGE_VARIANTS.map((variant) => variantRow(disk, variant)),
   ]),
   backlogRow(
     'local-tenfold',
@@ -115,6 +116,12 @@ function backlogRow(
   return createRow(`backlog-${id}`, `backlog, ${title}`, backlog, { ...common, ...own })
 }
 
+function variantRow(disk: keyof typeof BACKLOG_DISKS, [id, title, use, own]: Variant): Row {
+  const layout = disk === 'local' && use.use === 'live' ? LONGER : use.layout
+  const work = { disk, ...use, layout }
+  return backlogRow(`${disk}-${id}`, `${BACKLOG_DISKS[disk]}: ${title}`, work, own)
+}
+
 /** The dense rows again, under another condition. */
 function denseRows(
   family: string,
@@ -131,7 +138,7 @@ function memoryRow(layout: BacklogLayout): Row {
   const queueCount = QUEUE_COUNT * layout.topicCount
   const work = { disk: 'local', layout, use: 'pulls from memory' } as const
   const title = `from memory: ${queueCount.toLocaleString('en-US')} queues`
-  return backlogRow(`memory-${queueCount}`, title, work, { roundsFactor: DENSE.roundsFactor })
+  return backlogRow(`memory-${queueCount}`, title, work, VARYING)
 }
 
 function cappedRow(disk: CappedDisk, bodyBytes: number, percent: number): Row {
