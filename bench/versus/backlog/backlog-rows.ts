@@ -72,6 +72,8 @@ const PACED = {
 } as const
 /** Reading all of a backlog's log takes this long on a capped disk. */
 const CAPPED_SECONDS = 4
+/** Here it matters less that a catch-up begins by learning the disk's limits. */
+const LONG_CAPPED_SECONDS = 20
 /** A full pull for each queue. */
 const ROUND_COUNT = 128
 
@@ -102,6 +104,7 @@ export const backlogRows: readonly Row[] = [
       [2, 20].map((percent) => cappedRow(disk, bodyBytes, percent)),
     ),
   ),
+  ...[KIB, 16 * KIB].map(longCappedRow),
 ]
 
 function backlogRow(
@@ -141,12 +144,24 @@ function memoryRow(layout: BacklogLayout): Row {
   return backlogRow(`memory-${queueCount}`, title, work, VARYING)
 }
 
-function cappedRow(disk: CappedDisk, bodyBytes: number, percent: number): Row {
+function longCappedRow(bodyBytes: number): Row {
+  const row = cappedRow('100-iops', bodyBytes, 20, LONG_CAPPED_SECONDS)
+  const title = `${row.title}, for ${LONG_CAPPED_SECONDS} s`
+  const id = row.id.replace('capped', 'capped-long')
+  return { ...row, id, title, contenders: ['Agena'], roundsMax: 1 }
+}
+
+function cappedRow(
+  disk: CappedDisk,
+  bodyBytes: number,
+  percent: number,
+  seconds = CAPPED_SECONDS,
+): Row {
   const { bytesPerSecond, requestsPerSecond } = CAPPED_DISKS[disk]
   const [id, share] = [`${sizeName(bodyBytes)}-${percent}`, percent / 100]
-  const count = (CAPPED_SECONDS * bytesPerSecond * share) / bodyBytes
+  const count = (seconds * bytesPerSecond * share) / bodyBytes
   const messageCount = alignUp(count, ROUND_COUNT)
-  const layout = { name: `Capped-${id}`, bodyBytes, share, messageCount, topicCount: 1 }
+  const layout = { name: `Capped-${id}-${seconds}`, bodyBytes, share, messageCount, topicCount: 1 }
   const limits = `${bytesPerSecond / 1e6} MB/s, ${requestsPerSecond.toLocaleString('en-US')} IOPS`
   const title = `${limits}: ${sizeText(bodyBytes)}, ${percent} % of the log`
   return backlogRow(`capped-${disk}-${id}`, title, { disk, layout, use: 'pulls' })
