@@ -40,6 +40,8 @@ class Block {
   lengthBytes = 0
   /** Requests that were made by themselves. */
   holeCount = 0
+  /** When the last of those was made. */
+  holeMs = 0
   isDense = false
   /** Infinite until it is taken. */
   takenMs = Number.POSITIVE_INFINITY
@@ -118,6 +120,8 @@ export class DenseBlocks {
     for (const extent of extents) {
       const block = this.#blockAt(extent.file.path, extent.position, nowMs)
       if (nowMs - block.takenMs >= TAKEN_MS) block.countAnew()
+      // The pages of old holes may have left memory, and then split nothing.
+      if (nowMs - block.holeMs >= BLOCK_MS) block.holeCount = 0
       block.add(extent)
       if (!block.isDense) this.#judge(block, extent.file.path, extent.position, nowMs)
     }
@@ -145,6 +149,7 @@ export class DenseBlocks {
       block.isDense || block.isWorthReading(requestBytes) || this.#isInRun(extent, nowMs)
     if (isWanted && !block.isTooSplit(requestBytes)) return false
     block.holeCount += 1
+    block.holeMs = nowMs
     return true
   }
 

@@ -144,6 +144,26 @@ test.each([600, 2000])('reads a backlog as fast %i ms after its eviction', (paus
   expect(volume.nowMs - pauseMs - firstMs).toBeLessThan(1.1 * firstMs)
 })
 
+test('reads whole blocks where an earlier reader has taken its messages one by one', () => {
+  const [count, size, stride] = [128, 16 * KIB, 80 * KIB]
+  const volume = new Volume(100, 20e6)
+  const pipeline = new LoadPipeline(volume, () => undefined)
+  const read = (first: number, length: number) => {
+    const ranges = Array.from({ length }, (_, at) => [(first + at) * stride, size]).flat()
+    pipeline.add({ id: first, files: [{ path: 'log', ranges }] })
+    while (pipeline.step());
+  }
+  // The requests of another backlog tell the limits.
+  read(10 * count, 32)
+  for (let number = 0; number < count; number += 1) read(number, 1)
+  volume.evict()
+  volume.nowMs += 6000
+  const startMs = volume.nowMs
+  read(0, count)
+  const wholeLogMs = (1000 * count * stride) / 20e6
+  expect((volume.nowMs - startMs) / wholeLogMs).toBeLessThan(1.2)
+})
+
 test('reads only the pages of a sparse backlog on a fast disk', () => {
   const volume = new Volume(100_000, 1e9)
   catchUp(volume, KIB, 0.02, 4096)
