@@ -137,16 +137,24 @@ export class DiskLimits {
     sum.waitedMs += waitedMs
     const hasEnough = sum.smallCount >= SAMPLE_COUNT || sum.largeBytes >= SAMPLE_BYTES
     if (sum.waitedMs >= SAMPLE_MS && hasEnough) {
-      if (sum.largeBytes > 0) this.#noteBandwidth(sum, nowMs)
+      const isLarge = sum.largeBytes > 0 && !this.#isMostlySmall(sum, nowMs)
+      if (isLarge) this.#noteBandwidth(sum, nowMs)
       else if (sum.smallBytes < sum.smallCount * SMALL_BYTES) this.#noteRequests(sum, nowMs)
-      this.#followsLarge = sum.largeBytes > 0
+      this.#followsLarge = isLarge
       this.#sum = new Sum()
     }
     this.update(nowMs)
   }
 
-  #noteRequests({ smallCount, waitedMs }: Sum, nowMs: number): void {
-    const countPerMs = smallCount / waitedMs
+  /** On a slow disk, a dense block now and then must not hide what the small requests cost. */
+  #isMostlySmall({ largeBytes, smallCount, waitedMs }: Sum, nowMs: number): boolean {
+    const bytesPerMs = this.#bytes.at(nowMs) ?? Number.POSITIVE_INFINITY
+    if (bytesPerMs >= FAST_BYTES_PER_MS || smallCount < SAMPLE_COUNT) return false
+    return largeBytes / bytesPerMs < LARGE_SHARE_MIN * waitedMs
+  }
+
+  #noteRequests({ largeBytes, smallCount, waitedMs }: Sum, nowMs: number): void {
+    const countPerMs = smallCount / (waitedMs - largeBytes / this.#bytes.last)
     const isConfirmed = this.#requests.last <= SAMPLE_ERROR * countPerMs
     // They may have waited for the bytes of the sample before.
     if (this.#followsLarge && !isConfirmed) return

@@ -361,6 +361,16 @@ test('small requests that have waited behind large ones do not tell the request 
   expect(limits.requestBytes).toBeGreaterThan(128 * KIB)
 })
 
+test('a block among many small requests does not hide the request rate of a slow disk', () => {
+  const limits = new DiskLimits()
+  // 100 IOPS and 20 MB/s.
+  limits.note(requests(8, 512 * KIB), 210, 0)
+  for (const nowMs of [200, 400]) {
+    limits.note([...requests(16, KIB), ...requests(1, 512 * KIB)], 186, nowMs)
+  }
+  expect(limits.requestBytes / (20e6 / 100)).toBeCloseTo(1, 1)
+})
+
 test('follows a bandwidth that has fallen, but not a single pause', () => {
   const limits = new DiskLimits()
   const isFastAfter = (waitedMs: number, index: number) => {
