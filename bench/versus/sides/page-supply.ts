@@ -35,8 +35,9 @@ export function useFreeMemory(directory: string): void {
 }
 
 /**
- * Writes to free memory, and frees it again. The kernel hands it out next, and for a moment the host
- * of a virtual machine still has it mapped. Huge pages take the blocks that the host would get back.
+ * Writes to free memory, and frees it again. The kernel hands it out next, and for a moment the
+ * host of a virtual machine still has it mapped. Huge pages take the blocks that the host would
+ * get back.
  */
 export function touchFreeMemory(bytes: number): void {
   const { errno, madvise, mmap, munmap } = libc()
