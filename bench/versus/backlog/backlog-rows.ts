@@ -148,7 +148,7 @@ function longCappedRow(bodyBytes: number): Row {
   const row = cappedRow('100-iops', bodyBytes, 20, LONG_CAPPED_SECONDS)
   const title = `${row.title}, for ${LONG_CAPPED_SECONDS} s`
   const id = row.id.replace('capped', 'capped-long')
-  return { ...row, id, title, contenders: ['Agena'], roundsMax: 1 }
+  return { ...row, id, title, roundsMax: 1 }
 }
 
 function cappedRow(
