@@ -11,6 +11,8 @@ export const IN_FLIGHT_COUNT_MAX = 64
 export const IN_FLIGHT_BYTES_MAX = 2 * MIB
 /** A slow disk gets only as many requests as it completes in this time, and at least a few. */
 const IN_FLIGHT_MS = 50
+/** How long requests may also queue behind those of other shards, and behind writes. */
+const SHARED_MS = 100
 const IN_FLIGHT_COUNT_MIN = 8
 const IN_FLIGHT_BYTES_MIN = MIB
 /** With sync flush, a disk gets only the bytes of this time. */
@@ -42,6 +44,8 @@ const LARGE_BYTES = 224 * KIB
 const LARGE_SHARE_MIN = 1 / 4
 /** With less than this they give only an estimate, since a volume may serve both kinds at once. */
 const MEASURED_SHARE_MIN = 0.9
+/** A sample of small requests may have one block. With more, a fallen bandwidth looks the same. */
+const STRAY_BYTES_MAX = 512 * KIB
 export const SAMPLE_VALID_MS = 10_000
 /** Results that differ by at most this factor confirm each other. */
 const SAMPLE_ERROR = 2
@@ -150,6 +154,7 @@ export class DiskLimits {
   #isMostlySmall({ largeBytes, smallCount, waitedMs }: Sum, nowMs: number): boolean {
     const bytesPerMs = this.#bytes.at(nowMs) ?? Number.POSITIVE_INFINITY
     if (bytesPerMs >= FAST_BYTES_PER_MS || smallCount < SAMPLE_COUNT) return false
+    if (largeBytes > STRAY_BYTES_MAX) return false
     return largeBytes / bytesPerMs < LARGE_SHARE_MIN * waitedMs
   }
 
@@ -158,8 +163,11 @@ export class DiskLimits {
     const isConfirmed = this.#requests.last <= SAMPLE_ERROR * countPerMs
     // They may have waited for the bytes of the sample before.
     if (this.#followsLarge && !isConfirmed) return
+    // The disk may only have paused, and a low rate would end the requests that could correct it.
+    const isDoubted =
+      !isConfirmed && this.#isRateConfirmed && this.#requests.at(nowMs) !== undefined
     this.#isRateConfirmed = isConfirmed
-    this.#requests.note(countPerMs, nowMs)
+    if (!isDoubted) this.#requests.note(countPerMs, nowMs)
   }
 
   /** The large requests have taken the time that the small ones do not explain. */
@@ -191,6 +199,16 @@ export class DiskLimits {
     this.sweepBytes = 0
   }
 
+  /**
+   * Without room for the wait behind others, each sample would lower the number in flight, and so
+   * the next sample. The least number already has that room on a disk with very few IOPS.
+   */
+  get #wantedCount(): number {
+    const countPerMs = this.#requests.last
+    const sharedCount = Math.max(countPerMs * SHARED_MS - IN_FLIGHT_COUNT_MIN, 0)
+    return countPerMs * IN_FLIGHT_MS + (this.flushes === undefined ? sharedCount : 0)
+  }
+
   /** Computes the fields from the samples that are still valid. */
   update(nowMs: number): void {
     const requests = this.#requests.at(nowMs) ?? Number.POSITIVE_INFINITY
@@ -200,7 +218,7 @@ export class DiskLimits {
     const leastBytes = isSlow ? SLOW_REQUEST_BYTES_MIN : REQUEST_BYTES_MIN
     this.requestBytes = clamp(worthBytes, leastBytes, REQUEST_BYTES_MAX)
     // An unknown disk begins with the requests of one sample.
-    const count = Math.min(this.#requests.last * IN_FLIGHT_MS, SAMPLE_COUNT + this.#endedCount)
+    const count = Math.min(this.#wantedCount, SAMPLE_COUNT + this.#endedCount)
     this.inFlightCountMax = clamp(count, IN_FLIGHT_COUNT_MIN, IN_FLIGHT_COUNT_MAX)
     const inFlightBytes =
       this.#bytes.last * (this.flushes === 'each send' ? FLUSH_WAIT_MS : IN_FLIGHT_MS)

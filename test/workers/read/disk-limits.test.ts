@@ -37,6 +37,10 @@ class Volume implements Disk {
   close = () => undefined
   has = ({ position }: { position: number }) => this.#readyMs.has(Math.floor(position / PAGE_BYTES))
 
+  limitBandwidth(bytesPerSecond: number) {
+    this.#limits.bytesPerSecond = bytesPerSecond
+  }
+
   evict() {
     this.#readyMs.clear()
   }
@@ -163,6 +167,35 @@ test('reads whole blocks where an earlier reader has taken its messages one by o
   const wholeLogMs = (1000 * count * stride) / 20e6
   expect((volume.nowMs - startMs) / wholeLogMs).toBeLessThan(1.2)
 })
+
+test.each([5e6, 10e6, 20e6])(
+  'does not take a fall to %i bytes per second for a lack of IOPS',
+  (bytesPerSecond) => {
+    const volume = new Volume(3000, 100e6)
+    let positions = Array.from({ length: 1536 }, (_, at) => at * 64 * KIB)
+    let size = 64 * KIB
+    const request = (id: number) => {
+      const first = (id - (id % QUEUE_COUNT)) * LIST_COUNT + (id % QUEUE_COUNT)
+      const list = Array.from({ length: LIST_COUNT }, (_, at) => first + at * QUEUE_COUNT)
+      const ranges = list.flatMap((number) => [positions[number]!, size])
+      if (first < positions.length) pipeline.add({ id, files: [{ path: 'log', ranges }] })
+    }
+    const pipeline = new LoadPipeline(volume, ({ id }) => request(id + 2 * QUEUE_COUNT))
+    const read = () => {
+      for (let id = 0; id < 2 * QUEUE_COUNT; id += 1) request(id)
+      while (pipeline.step());
+    }
+    read()
+    // Dense and sparse stretches alternate, so each sample has both kinds of requests.
+    let end = 100 * MIB
+    positions = Array.from({ length: 8192 }, (_, at) => (end += at % 300 < 100 ? 2400 : 48_000))
+    size = 1200
+    volume.limitBandwidth(bytesPerSecond)
+    volume.readBytes = 0
+    read()
+    expect(volume.readBytes / (end - 100 * MIB)).toBeLessThan(0.3)
+  },
+)
 
 test('reads only the pages of a sparse backlog on a fast disk', () => {
   const volume = new Volume(100_000, 1e9)
@@ -369,6 +402,40 @@ test('a block among many small requests does not hide the request rate of a slow
     limits.note([...requests(16, KIB), ...requests(1, 512 * KIB)], 186, nowMs)
   }
   expect(limits.requestBytes / (20e6 / 100)).toBeCloseTo(1, 1)
+})
+
+test.each([60, 100])(
+  'keeps its requests in flight behind a queue of %i ms from others',
+  (waitMs) => {
+    const limits = new DiskLimits()
+    limits.note(requests(300, KIB), 100, 0)
+    for (let nowMs = 0; nowMs < 3000; nowMs += waitMs) {
+      limits.note(requests(limits.inFlightCountMax, KIB), waitMs, nowMs)
+    }
+    expect(limits.inFlightCountMax).toBe(64)
+  },
+)
+
+test.each([
+  [100, undefined, 8],
+  [400, undefined, 52],
+  [400, 'occasional', 20],
+  [400, 'each send', 20],
+] as const)('with %i IOPS and flushes %s, %i requests are in flight', (iops, flushes, count) => {
+  const limits = Object.assign(new DiskLimits(), { flushes })
+  limits.note(requests(iops, KIB), 1000, 0)
+  expect(limits.inFlightCountMax).toBe(count)
+})
+
+test('follows a request rate that has fallen, but not a single pause', () => {
+  const limits = new DiskLimits()
+  const requestBytesAfter = (waitedMs: number, index: number) => {
+    limits.note(requests(50, KIB), waitedMs, 500 * index)
+    return limits.requestBytes
+  }
+  expect([100, 100, 400, 100, 400, 400].map(requestBytesAfter)).toEqual([
+    60_000, 60_000, 60_000, 60_000, 60_000, 240_000,
+  ])
 })
 
 test('follows a bandwidth that has fallen, but not a single pause', () => {
