@@ -164,6 +164,8 @@ export interface Row
   readonly fill?: Fill
   /** For loads that fill the disk. */
   readonly roundsMax?: number
+  /** For loads that outlast the usual time limit of a round. */
+  readonly roundMsMax?: number
   /** For loads whose rounds vary widely: a multiple of the run's rounds. */
   readonly roundsFactor?: number
   /**

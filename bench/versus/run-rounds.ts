@@ -18,10 +18,10 @@ export type Measure = (contender: Contender, earlier: readonly Sample[]) => Prom
  * them. A contender that fails is not measured again in this row, and none is after its time limit.
  */
 export async function runRounds(
-  { id, title, level, size, inFlight, batch, contenders: names }: Row,
+  { id, title, level, size, inFlight, batch, contenders: names, roundMsMax = ROUND_MS_MAX }: Row,
   { rounds, holdMs, log }: Pick<VersusOptions, 'rounds' | 'holdMs' | 'log'>,
   measure: Measure,
-  limitMs = (rounds + 2) * (ROUND_MS_MAX + holdMs),
+  limitMs = (rounds + 2) * (roundMsMax + holdMs),
 ): Promise<RowOutcome> {
   const late = new Error(`the row was not done in ${limitMs / 1000} s`)
   let isLate = false

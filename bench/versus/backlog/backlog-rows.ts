@@ -74,6 +74,8 @@ const PACED = {
 const CAPPED_SECONDS = 4
 /** Here it matters less that a catch-up begins by learning the disk's limits. */
 const LONG_CAPPED_SECONDS = 20
+/** Each contender reads its backlog twice, and the slowest at a quarter of the best rate. */
+const LONG_CAPPED_ROUND_MS_MAX = 300_000
 /** A full pull for each queue. */
 const ROUND_COUNT = 128
 
@@ -148,7 +150,7 @@ function longCappedRow(bodyBytes: number): Row {
   const row = cappedRow('100-iops', bodyBytes, 20, LONG_CAPPED_SECONDS)
   const title = `${row.title}, for ${LONG_CAPPED_SECONDS} s`
   const id = row.id.replace('capped', 'capped-long')
-  return { ...row, id, title, roundsMax: 1 }
+  return { ...row, id, title, roundsMax: 1, roundMsMax: LONG_CAPPED_ROUND_MS_MAX }
 }
 
 function cappedRow(
