@@ -1,7 +1,7 @@
 /**
  * Learns what a disk charges from the loader's waits. Cloud volumes limit both requests and bytes
  * per second, in ratios from 30 to 1,000 KiB. Small requests meet the first limit, and large ones
- * the second. A sample expires, so a wrong one costs a few seconds.
+ * the second. A sample expires, so a wrong one costs only for a while.
  */
 import { KIB, MIB } from '../../engine/base/units.ts'
 import { USUAL_WINDOW_BYTES } from '../../engine/file/hints.ts'
@@ -89,6 +89,11 @@ class Rate {
 
   at(nowMs: number): number | undefined {
     return nowMs < this.#untilMs ? this.last : undefined
+  }
+
+  /** 1 while it is valid. It halves when it expires, and again after each such period. */
+  weightAt(nowMs: number): number {
+    return 2 ** -Math.floor((nowMs - this.#untilMs) / SAMPLE_VALID_MS + 1)
   }
 }
 
@@ -209,14 +214,25 @@ export class DiskLimits {
     return countPerMs * IN_FLIGHT_MS + (this.flushes === undefined ? sharedCount : 0)
   }
 
+  /**
+   * A confirmed request rate fades instead of expiring at once. Otherwise a long catch-up would
+   * return to small requests, whose holes then split the blocks of the other queues.
+   */
+  #worthBytesAt(nowMs: number): number {
+    const bytesPerMs = this.#bytes.at(nowMs) ?? GUESSED_BYTES_PER_MS
+    const worthBytes = Math.min(bytesPerMs / this.#requests.last, REQUEST_BYTES_MAX)
+    if (this.#requests.at(nowMs) !== undefined) return worthBytes
+    const mayFade = this.#isRateConfirmed && bytesPerMs < FAST_BYTES_PER_MS
+    return mayFade ? worthBytes * this.#requests.weightAt(nowMs) : 0
+  }
+
   /** Computes the fields from the samples that are still valid. */
   update(nowMs: number): void {
     const requests = this.#requests.at(nowMs) ?? Number.POSITIVE_INFINITY
     const bytes = this.#bytes.at(nowMs)
-    const worthBytes = (bytes ?? GUESSED_BYTES_PER_MS) / requests
     const isSlow = bytes !== undefined && bytes < FAST_BYTES_PER_MS
     const leastBytes = isSlow ? SLOW_REQUEST_BYTES_MIN : REQUEST_BYTES_MIN
-    this.requestBytes = clamp(worthBytes, leastBytes, REQUEST_BYTES_MAX)
+    this.requestBytes = clamp(this.#worthBytesAt(nowMs), leastBytes, REQUEST_BYTES_MAX)
     // An unknown disk begins with the requests of one sample.
     const count = Math.min(this.#wantedCount, SAMPLE_COUNT + this.#endedCount)
     this.inFlightCountMax = clamp(count, IN_FLIGHT_COUNT_MIN, IN_FLIGHT_COUNT_MAX)

@@ -438,6 +438,26 @@ test('follows a request rate that has fallen, but not a single pause', () => {
   ])
 })
 
+test.each([
+  ['a confirmed request rate fades', 2, [256, 128, 64, 32, 32]],
+  ['a single sample of it expires at once', 1, [256, 32, 32, 32, 32]],
+])('%s', (_, sampleCount, expectedKib) => {
+  const limits = new DiskLimits()
+  for (let count = 0; count < sampleCount; count += 1) limits.note(requests(16, KIB), 160, 0)
+  const kibAfter = (periodCount: number) => {
+    limits.update(periodCount * SAMPLE_VALID_MS)
+    return limits.requestBytes / KIB
+  }
+  expect([0, 1, 2, 3, 4].map(kibAfter)).toEqual(expectedKib)
+})
+
+test('a request rate from the pauses of a fast disk does not fade slowly', () => {
+  const limits = new DiskLimits()
+  for (const nowMs of [0, 160]) limits.note(requests(16, KIB), 160, nowMs)
+  limits.note(requests(200, 512 * KIB), 100, 160 + SAMPLE_VALID_MS)
+  expect(limits.requestBytes).toBe(32 * KIB)
+})
+
 test('follows a bandwidth that has fallen, but not a single pause', () => {
   const limits = new DiskLimits()
   const isFastAfter = (waitedMs: number, index: number) => {
