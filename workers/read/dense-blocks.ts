@@ -68,7 +68,12 @@ class Block {
   }
 
   isWorthReading(requestBytes: number): boolean {
-    return Math.max(this.requestCount * requestBytes, this.lengthBytes) >= BLOCK_BYTES
+    return this.wastedShareAt(requestBytes) <= 0
+  }
+
+  /** The share of its size that its requests would not cost. */
+  wastedShareAt(requestBytes: number): number {
+    return 1 - Math.max(this.requestCount * requestBytes, this.lengthBytes) / BLOCK_BYTES
   }
 
   /** Whether the pieces between its holes would take as many requests as they spare. */
@@ -81,7 +86,13 @@ class Block {
 
 type Limits = Pick<
   DiskLimits,
-  'correctionCount' | 'isFast' | 'requestBytes' | 'sweepBytes' | 'windowBytesMax'
+  | 'correctionCount'
+  | 'isFast'
+  | 'leastRequestBytes'
+  | 'probe'
+  | 'requestBytes'
+  | 'sweepBytes'
+  | 'windowBytesMax'
 >
 
 export interface Sweep {
@@ -140,14 +151,21 @@ export class DenseBlocks {
     }
   }
 
-  /** @returns whether an extent gets a request of its own, since its block is not worth taking */
-  takeAlone(extent: Extent, nowMs: number): boolean {
+  /**
+   * @param isProbe see `request-probe.ts`
+   * @returns whether an extent gets a request of its own, since its block is not worth taking
+   */
+  takeAlone(extent: Extent, isProbe: boolean, nowMs: number): boolean {
     const block = this.#blockAt(extent.file.path, extent.position, nowMs)
     if (block.takenMs <= nowMs) return false
-    const { requestBytes } = this.#limits
-    const isWanted =
-      block.isDense || block.isWorthReading(requestBytes) || this.#isInRun(extent, nowMs)
-    if (isWanted && !block.isTooSplit(requestBytes)) return false
+    const { leastRequestBytes, probe, requestBytes } = this.#limits
+    const isDense = block.isDense || block.isWorthReading(requestBytes)
+    if (!isProbe && (isDense || this.#isInRun(extent, nowMs)) && !block.isTooSplit(requestBytes)) {
+      if (isDense && requestBytes > leastRequestBytes) {
+        probe.noteReliance(block.wastedShareAt(leastRequestBytes), nowMs)
+      }
+      return false
+    }
     block.holeCount += 1
     block.holeMs = nowMs
     return true

@@ -1,10 +1,11 @@
 /**
  * Learns what a disk charges from the loader's waits. Cloud volumes limit both requests and bytes
  * per second, in ratios from 30 to 1,000 KiB. Small requests meet the first limit, and large ones
- * the second. A sample expires, so a wrong one costs only for a while.
+ * the second. A wrong sample costs only for a while: it expires, or a probe corrects it.
  */
 import { KIB, MIB } from '../../engine/base/units.ts'
 import { USUAL_WINDOW_BYTES } from '../../engine/file/hints.ts'
+import { RequestProbe } from './request-probe.ts'
 
 /** Also the most that a flush finds ahead of it in the queue of a usual disk. */
 export const IN_FLIGHT_COUNT_MAX = 64
@@ -90,16 +91,13 @@ class Rate {
   at(nowMs: number): number | undefined {
     return nowMs < this.#untilMs ? this.last : undefined
   }
-
-  /** 1 while it is valid. It halves when it expires, and again after each such period. */
-  weightAt(nowMs: number): number {
-    return 2 ** -Math.floor((nowMs - this.#untilMs) / SAMPLE_VALID_MS + 1)
-  }
 }
 
 export class DiskLimits {
   /** The number of bytes that cost as much as one request. */
   requestBytes = REQUEST_BYTES_MIN
+  /** What {@link requestBytes} would be with plenty of IOPS. */
+  leastRequestBytes = REQUEST_BYTES_MIN
   inFlightCountMax = SAMPLE_COUNT
   inFlightBytesMax = IN_FLIGHT_BYTES_MAX
   /** True unless a sample shows otherwise. */
@@ -110,8 +108,9 @@ export class DiskLimits {
   windowBytesMax = USUAL_WINDOW_BYTES
   /** Set by its owner. */
   flushes: Flushes | undefined
-  /** How often a sample of the bandwidth has shown that {@link requestBytes} was far too high. */
+  /** How often a sample or a probe has shown that {@link requestBytes} was too high. */
   correctionCount = 0
+  readonly probe = new RequestProbe()
   readonly #requests = new Rate()
   readonly #bytes = new Rate()
   #endedCount = 0
@@ -146,12 +145,24 @@ export class DiskLimits {
     sum.waitedMs += waitedMs
     const hasEnough = sum.smallCount >= SAMPLE_COUNT || sum.largeBytes >= SAMPLE_BYTES
     if (sum.waitedMs >= SAMPLE_MS && hasEnough) {
+      const { requestBytes } = this
       const isLarge = sum.largeBytes > 0 && !this.#isMostlySmall(sum, nowMs)
       if (isLarge) this.#noteBandwidth(sum, nowMs)
       else if (sum.smallBytes < sum.smallCount * SMALL_BYTES) this.#noteRequests(sum, nowMs)
       this.#followsLarge = isLarge
       this.#sum = new Sum()
+      this.update(nowMs)
+      if (SAMPLE_ERROR * this.requestBytes < requestBytes) this.correctionCount += 1
     }
+    this.update(nowMs)
+  }
+
+  /** Notes a round of the {@link probe}, from its start to the end of its last request. */
+  noteRound(count: number, elapsedMs: number, nowMs: number): void {
+    const countPerMs = this.probe.noteRound(count, elapsedMs, this.#requests.last, nowMs)
+    if (countPerMs === undefined) return
+    this.#requests.note(countPerMs, nowMs)
+    this.correctionCount += 1
     this.update(nowMs)
   }
 
@@ -168,16 +179,13 @@ export class DiskLimits {
     const isConfirmed = this.#requests.last <= SAMPLE_ERROR * countPerMs
     // They may have waited for the bytes of the sample before.
     if (this.#followsLarge && !isConfirmed) return
-    // The disk may only have paused, and a low rate would end the requests that could correct it.
-    const isDoubted =
-      !isConfirmed && this.#isRateConfirmed && this.#requests.at(nowMs) !== undefined
     this.#isRateConfirmed = isConfirmed
-    if (!isDoubted) this.#requests.note(countPerMs, nowMs)
+    this.#requests.note(countPerMs, nowMs)
+    if (!isConfirmed) this.probe.noteFall(nowMs)
   }
 
   /** The large requests have taken the time that the small ones do not explain. */
   #noteBandwidth({ largeBytes, smallCount, waitedMs }: Sum, nowMs: number): void {
-    const { requestBytes } = this
     // A fast disk is seldom short of requests. It may only have paused.
     const isFast = largeBytes / waitedMs >= FAST_BYTES_PER_MS
     if (isFast && !this.#isRateConfirmed) this.#requests.expire()
@@ -194,8 +202,6 @@ export class DiskLimits {
       this.#bytes.note(bytesPerMs, nowMs)
       this.#isBandwidthEstimated = !isMeasured
     }
-    this.update(nowMs)
-    if (SAMPLE_ERROR * this.requestBytes < requestBytes) this.correctionCount += 1
   }
 
   /** A sweep reads bytes that nobody may want, in large units. So none follows a failure. */
@@ -215,15 +221,13 @@ export class DiskLimits {
   }
 
   /**
-   * A confirmed request rate fades instead of expiring at once. Otherwise a long catch-up would
-   * return to small requests, whose holes then split the blocks of the other queues.
+   * The request rate of a slow disk does not expire, since a probe tests it more cheaply than new
+   * samples would: their holes split the blocks of the other queues.
    */
   #worthBytesAt(nowMs: number): number {
     const bytesPerMs = this.#bytes.at(nowMs) ?? GUESSED_BYTES_PER_MS
-    const worthBytes = Math.min(bytesPerMs / this.#requests.last, REQUEST_BYTES_MAX)
-    if (this.#requests.at(nowMs) !== undefined) return worthBytes
-    const mayFade = this.#isRateConfirmed && bytesPerMs < FAST_BYTES_PER_MS
-    return mayFade ? worthBytes * this.#requests.weightAt(nowMs) : 0
+    const isKept = bytesPerMs < FAST_BYTES_PER_MS
+    return isKept || this.#requests.at(nowMs) !== undefined ? bytesPerMs / this.#requests.last : 0
   }
 
   /** Computes the fields from the samples that are still valid. */
@@ -231,8 +235,8 @@ export class DiskLimits {
     const requests = this.#requests.at(nowMs) ?? Number.POSITIVE_INFINITY
     const bytes = this.#bytes.at(nowMs)
     const isSlow = bytes !== undefined && bytes < FAST_BYTES_PER_MS
-    const leastBytes = isSlow ? SLOW_REQUEST_BYTES_MIN : REQUEST_BYTES_MIN
-    this.requestBytes = clamp(this.#worthBytesAt(nowMs), leastBytes, REQUEST_BYTES_MAX)
+    this.leastRequestBytes = isSlow ? SLOW_REQUEST_BYTES_MIN : REQUEST_BYTES_MIN
+    this.requestBytes = clamp(this.#worthBytesAt(nowMs), this.leastRequestBytes, REQUEST_BYTES_MAX)
     // An unknown disk begins with the requests of one sample.
     const count = Math.min(this.#wantedCount, SAMPLE_COUNT + this.#endedCount)
     this.inFlightCountMax = clamp(count, IN_FLIGHT_COUNT_MIN, IN_FLIGHT_COUNT_MAX)

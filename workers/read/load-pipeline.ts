@@ -101,6 +101,11 @@ interface Request extends DiskRange, EndedRequest {
   readonly open: { readonly fd: number; requestCount: number }
 }
 
+interface Round {
+  readonly startMs: number
+  readonly count: number
+}
+
 export class LoadPipeline {
   readonly #disk: Disk
   readonly #onReport: (report: LoadReport) => void
@@ -118,6 +123,8 @@ export class LoadPipeline {
   #inFlightBytes = 0
   #turn: { readonly job: Job; count: number; bytes: number } | undefined
   #wasShort = false
+  /** Set while the requests in flight are a round of `request-probe.ts`. */
+  #round: Round | undefined
 
   constructor(disk: Disk, onReport: (report: LoadReport) => void) {
     this.#disk = disk
@@ -153,27 +160,48 @@ export class LoadPipeline {
     for (const request of batch) this.#complete(request, areMapped)
     // Otherwise each request has waited by itself.
     if (!areMapped) endMs = performance.now()
-    if (isBusy) {
-      this.#limits.note(batch, endMs - startMs, endMs)
-      this.#dense.review(endMs)
-    }
+    if (this.#round !== undefined) this.#endRound(this.#round, endMs)
+    else if (isBusy) this.#limits.note(batch, endMs - startMs, endMs)
+    this.#dense.review(endMs)
     return true
   }
 
   /** Starts requests, and waits for none. */
   fill(nowMs: number): void {
-    while (this.#hasRoom && (this.#turn ??= this.#nextTurn()) !== undefined) {
-      const turn = this.#turn
-      const { job } = turn
-      turn.bytes += this.#start(job, nowMs)
-      turn.count += 1
-      const isLast = job.announcedCount === job.extents.length
-      if (!isLast && turn.count < TURN_COUNT && turn.bytes < TURN_BYTES) continue
-      this.#turn = undefined
-      if (!isLast) this.#long.push(job)
-      else if (job === this.#regions[0]) this.#endRegions()
-    }
+    while (!this.#limits.probe.isDue && this.#startNext(nowMs));
+    if (this.#limits.probe.isDue && this.#inFlight.length === 0) this.#startRound(nowMs)
     this.#announce()
+  }
+
+  #startRound(startMs: number): void {
+    while (this.#startNext(startMs, true));
+    if (this.#unannounced.length === 0) return
+    // Loads also have records that others have brought into memory.
+    const missing = this.#unannounced.filter(
+      (range) => !this.#disk.has({ ...range, lengthBytes: 1 }),
+    )
+    this.#round = { startMs, count: missing.length }
+  }
+
+  #endRound({ count, startMs }: Round, nowMs: number): void {
+    if (this.#inFlight.length > 0) return
+    this.#round = undefined
+    this.#limits.noteRound(count, nowMs - startMs, nowMs)
+  }
+
+  /** @returns false if there is no room, or no extent left */
+  #startNext(nowMs: number, isProbe = false): boolean {
+    const turn = this.#hasRoom ? (this.#turn ??= this.#nextTurn()) : undefined
+    if (turn === undefined) return false
+    const { job } = turn
+    turn.bytes += this.#start(job, isProbe, nowMs)
+    turn.count += 1
+    const isLast = job.announcedCount === job.extents.length
+    if (!isLast && turn.count < TURN_COUNT && turn.bytes < TURN_BYTES) return true
+    this.#turn = undefined
+    if (!isLast) this.#long.push(job)
+    else if (job === this.#regions[0]) this.#endRegions()
+    return true
   }
 
   #addRegions(job: Job): void {
@@ -215,7 +243,7 @@ export class LoadPipeline {
   }
 
   /** Takes the next extent of a job. @returns the number of bytes that the disk is asked for */
-  #start(job: Job, nowMs: number): number {
+  #start(job: Job, isProbe: boolean, nowMs: number): number {
     const index = job.announcedCount++
     const extent = job.extents[index]!
     const { path, mapped } = extent.file
@@ -230,7 +258,7 @@ export class LoadPipeline {
     if (open.requestCount++ === 0) this.#files.set(path, open)
     const { fd } = open
     const { position, lengthBytes } = extent
-    const askedBytes = this.#ask(fd, extent, nowMs)
+    const askedBytes = this.#ask(fd, extent, isProbe, nowMs)
     const holeCount = askedBytes >= BLOCK_BYTES ? this.#dense.holeCountAt(extent, nowMs) : 0
     this.#inFlight.push({
       fd,
@@ -248,8 +276,8 @@ export class LoadPipeline {
     return askedBytes
   }
 
-  #ask(fd: number, extent: Extent, nowMs: number): number {
-    if (this.#dense.takeAlone(extent, nowMs)) return this.#askForExtent(fd, extent)
+  #ask(fd: number, extent: Extent, isProbe: boolean, nowMs: number): number {
+    if (this.#dense.takeAlone(extent, isProbe, nowMs)) return this.#askForExtent(fd, extent)
     this.#checkOldBlock(fd, extent, nowMs)
     if (this.#dense.covers(extent, nowMs)) return 0
     const takenBytes = this.#askForBlocks(fd, extent, nowMs)

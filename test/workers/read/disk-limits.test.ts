@@ -9,6 +9,7 @@ import { performance } from '../../../engine/base/real-timers.ts'
 import { KIB, MIB, PAGE_BYTES } from '../../../engine/base/units.ts'
 import { DiskLimits, SAMPLE_VALID_MS } from '../../../workers/read/disk-limits.ts'
 import { type Disk, LoadPipeline } from '../../../workers/read/load-pipeline.ts'
+import { RequestProbe } from '../../../workers/read/request-probe.ts'
 import { SeededRandom } from '../../helpers/seeded-random.ts'
 
 const QUEUE_COUNT = 4
@@ -23,6 +24,11 @@ class Volume implements Disk {
   badPosition = -1
   /** The wait of a flush, after the first two seconds. */
   queuedMsMax = 0
+  /** While it returns a number, the volume has only so many IOPS. */
+  dip = (_nowMs: number): number | undefined => undefined
+  /** The volume saves the unused requests of this time, and limits bytes separately. */
+  burstMs = 0
+  #requestsFreeMs = 0
   #freeMs = 0
   readonly #readyMs = new Map<number, number>()
   readonly #limits: { iops: number; bytesPerSecond: number }
@@ -50,11 +56,14 @@ class Volume implements Disk {
       const pages = pagesOf(range).filter((page) => !this.#readyMs.has(page))
       if (pages.length === 0) continue
       const bytes = pages.length * PAGE_BYTES
-      const { iops, bytesPerSecond } = this.#limits
+      const { bytesPerSecond } = this.#limits
+      const iops = this.dip(this.nowMs) ?? this.#limits.iops
       const pieceCount = pages.filter((page, at) => pages[at - 1] !== page - 1).length
       const count = Math.max(pieceCount, Math.ceil(bytes / (256 * KIB)))
-      const seconds = Math.max(count / iops, bytes / bytesPerSecond)
-      this.#freeMs = Math.max(this.#freeMs, this.nowMs) + seconds * 1000
+      const startMs = Math.max(this.#freeMs, this.nowMs)
+      this.#requestsFreeMs =
+        Math.max(this.#requestsFreeMs, startMs - this.burstMs) + (1000 * count) / iops
+      this.#freeMs = Math.max(this.#requestsFreeMs, startMs + (1000 * bytes) / bytesPerSecond)
       for (const page of pages) this.#readyMs.set(page, this.#freeMs)
       this.readBytes += bytes
     }
@@ -136,6 +145,70 @@ test.each(VOLUMES.flatMap((volume) => BACKLOGS.map((backlog) => [...volume, ...b
     expect(volume.queuedMsMax).toBeLessThan(200)
   },
 )
+
+test.each([
+  [0, 300],
+  [1000, 1300],
+  [0, 5000],
+  [1000, 9000],
+])('a sparse backlog regains its speed after few IOPS from %i to %i ms', (fromMs, untilMs) => {
+  const volume = new Volume(3000, 20e6)
+  volume.dip = (nowMs) => (nowMs >= fromMs && nowMs < untilMs ? 100 : undefined)
+  const count = 16_384
+  catchUp(volume, KIB, 0.02, count)
+  const singlyMs = untilMs - fromMs + count / 3
+  expect(volume.nowMs - singlyMs).toBeLessThan(2000)
+})
+
+test.each([1000, 12_000, 1e6])('tests a low request rate that is %i ms old', (pauseMs) => {
+  const volume = new Volume(3000, 20e6)
+  const again = catchUps(volume, KIB, 0.02, 2048)
+  volume.dip = () => 100
+  again()
+  volume.dip = () => undefined
+  volume.evict()
+  volume.nowMs += 2000 + pauseMs
+  volume.readBytes = 0
+  again()
+  expect(volume.readBytes / (2048 * 50 * KIB)).toBeLessThan(0.15)
+})
+
+test.each([0, 100, 1000])(
+  'probes cost little if a volume saves the requests of %i ms',
+  (burstMs) => {
+    const [count, stride] = [8192, 50 * KIB]
+    const volume = Object.assign(new Volume(100, 20e6), { burstMs })
+    expect(catchUp(volume, KIB, KIB / stride, count) / (20e6 / stride)).toBeGreaterThan(0.85)
+  },
+)
+
+test('loads of a few records also correct a low request rate', () => {
+  const volume = new Volume(3000, 20e6)
+  const pipeline = new LoadPipeline(volume, () => undefined)
+  const read = (id: number, length: number) => {
+    const ranges = Array.from({ length }, (_, at) => [id * 4 * MIB + at * 100 * KIB, KIB]).flat()
+    pipeline.add({ id, files: [{ path: 'log', ranges }] })
+    while (pipeline.step());
+  }
+  volume.dip = () => 100
+  read(0, 32)
+  volume.dip = () => undefined
+  volume.nowMs += 60_000
+  volume.readBytes = 0
+  for (let id = 1; id <= 200; id += 1) read(id, 4)
+  expect(volume.readBytes).toBeLessThan(5 * MIB)
+})
+
+test('records in memory do not make a probe raise the request rate', () => {
+  const volume = new Volume(100, 20e6)
+  const again = catchUps(volume, KIB, 0.02, 2048)
+  again()
+  const noteRound = vi.spyOn(RequestProbe.prototype, 'noteRound')
+  onTestFinished(() => noteRound.mockRestore())
+  volume.nowMs += 6000
+  again()
+  expect(noteRound.mock.results.map(({ value }) => value)).toEqual([undefined])
+})
 
 test.each([600, 2000])('reads a backlog as fast %i ms after its eviction', (pauseMs) => {
   const volume = new Volume(100, 20e6)
@@ -427,31 +500,14 @@ test.each([
   expect(limits.inFlightCountMax).toBe(count)
 })
 
-test('follows a request rate that has fallen, but not a single pause', () => {
+test('a slow disk keeps its request rate while it is idle', () => {
   const limits = new DiskLimits()
-  const requestBytesAfter = (waitedMs: number, index: number) => {
-    limits.note(requests(50, KIB), waitedMs, 500 * index)
-    return limits.requestBytes
-  }
-  expect([100, 100, 400, 100, 400, 400].map(requestBytesAfter)).toEqual([
-    60_000, 60_000, 60_000, 60_000, 60_000, 240_000,
-  ])
+  limits.note(requests(16, KIB), 160, 0)
+  limits.update(100 * SAMPLE_VALID_MS)
+  expect(limits.requestBytes).toBe(256 * KIB)
 })
 
-test.each([
-  ['a confirmed request rate fades', 2, [256, 128, 64, 32, 32]],
-  ['a single sample of it expires at once', 1, [256, 32, 32, 32, 32]],
-])('%s', (_, sampleCount, expectedKib) => {
-  const limits = new DiskLimits()
-  for (let count = 0; count < sampleCount; count += 1) limits.note(requests(16, KIB), 160, 0)
-  const kibAfter = (periodCount: number) => {
-    limits.update(periodCount * SAMPLE_VALID_MS)
-    return limits.requestBytes / KIB
-  }
-  expect([0, 1, 2, 3, 4].map(kibAfter)).toEqual(expectedKib)
-})
-
-test('a request rate from the pauses of a fast disk does not fade slowly', () => {
+test('a request rate from the pauses of a fast disk expires', () => {
   const limits = new DiskLimits()
   for (const nowMs of [0, 160]) limits.note(requests(16, KIB), 160, nowMs)
   limits.note(requests(200, 512 * KIB), 100, 160 + SAMPLE_VALID_MS)
@@ -488,12 +544,4 @@ test.each([
   limits.note(requests(megabytes * 2, 500_000), 1000, 0)
   expect(limits.inFlightBytesMax).toBe(mib * MIB)
   expect(limits.sweepBytes > 0).toBe(flushes === undefined)
-})
-
-test('a sample expires, since large requests would never correct it', () => {
-  const limits = new DiskLimits()
-  const usualBytes = limits.requestBytes
-  limits.note(requests(32, KIB), 8000, 0)
-  limits.update(SAMPLE_VALID_MS)
-  expect(limits.requestBytes).toBe(usualBytes)
 })

@@ -132,14 +132,7 @@ it('covers ranges of any order and size before it counts them as read (seeded)',
 })
 
 it('requests nothing within a block that was just taken, and takes it again later', () => {
-  const limits = {
-    correctionCount: 0,
-    isFast: true,
-    requestBytes: 32 * KIB,
-    sweepBytes: 0,
-    windowBytesMax: 0,
-  }
-  const blocks = new DenseBlocks(limits)
+  const blocks = new DenseBlocks(new DiskLimits())
   const extents = extentsOf([spread(25, 20 * KIB)])
   const [first, second] = [extents[0]!, extents[1]!]
   const [across] = extentsOf([spread(1, 0, BLOCK_BYTES - 1)])
@@ -160,7 +153,7 @@ it('keeps its verdicts when a volume is about as it was guessed', () => {
   blocks.add(extents, 1)
   limits.note(new Array(8).fill({ askedBytes: BLOCK_BYTES, holeCount: 0 }), 210, 2)
   blocks.review(2)
-  expect(blocks.takeAlone(extents[500]!, 2)).toBe(false)
+  expect(blocks.takeAlone(extents[500]!, false, 2)).toBe(false)
 })
 
 it.each([
