@@ -162,7 +162,7 @@ export class DenseBlocks {
     const isDense = block.isDense || block.isWorthReading(requestBytes)
     if (!isProbe && (isDense || this.#isInRun(extent, nowMs)) && !block.isTooSplit(requestBytes)) {
       if (isDense && requestBytes > leastRequestBytes) {
-        probe.noteReliance(block.wastedShareAt(leastRequestBytes), nowMs)
+        probe.noteReliance(block.wastedShareAt(leastRequestBytes), extent.lengthBytes, nowMs)
       }
       return false
     }

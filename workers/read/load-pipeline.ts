@@ -101,6 +101,12 @@ interface Request extends DiskRange, EndedRequest {
   readonly open: { readonly fd: number; requestCount: number }
 }
 
+interface Turn {
+  readonly job: Job
+  count: number
+  bytes: number
+}
+
 interface Round {
   readonly startMs: number
   readonly count: number
@@ -121,7 +127,7 @@ export class LoadPipeline {
   #unannounced: DiskRange[] = []
   #inFlightCount = 0
   #inFlightBytes = 0
-  #turn: { readonly job: Job; count: number; bytes: number } | undefined
+  #turn: Turn | undefined
   #wasShort = false
   /** Set while the requests in flight are a round of `request-probe.ts`. */
   #round: Round | undefined
@@ -168,19 +174,38 @@ export class LoadPipeline {
 
   /** Starts requests, and waits for none. */
   fill(nowMs: number): void {
-    while (!this.#limits.probe.isDue && this.#startNext(nowMs));
-    if (this.#limits.probe.isDue && this.#inFlight.length === 0) this.#startRound(nowMs)
+    const { probe } = this.#limits
+    if (probe.isDue && this.#inFlight.length === 0) this.#startRound(nowMs)
+    while (!probe.isDue) {
+      const turn = this.#openTurn()
+      if (turn === undefined) break
+      this.#startNext(turn, false, nowMs)
+    }
     this.#announce()
   }
 
+  /** Loads that continue with a larger extent pass their turn, or they would show the bandwidth. */
   #startRound(startMs: number): void {
-    while (this.#startNext(startMs, true));
-    if (this.#unannounced.length === 0) return
-    // Loads also have records that others have brought into memory.
-    const missing = this.#unannounced.filter(
-      (range) => !this.#disk.has({ ...range, lengthBytes: 1 }),
-    )
-    this.#round = { startMs, count: missing.length }
+    const { probe, requestBytes } = this.#limits
+    const bytesMax = Math.max(probe.extentBytes, requestBytes / 2)
+    let passCount = 0
+    while (passCount <= this.#short.length + this.#long.length) {
+      const turn = this.#openTurn()
+      if (turn === undefined) break
+      const { announcedCount, extents } = turn.job
+      if (extents[announcedCount]!.lengthBytes <= bytesMax) this.#startNext(turn, true, startMs)
+      else {
+        this.#endTurn(turn)
+        passCount += 1
+      }
+    }
+    if (this.#unannounced.length > 0) this.#round = { startMs, count: this.#missingCount }
+    else if (passCount > 0) probe.postpone()
+  }
+
+  /** Loads also have records that others have brought into memory. */
+  get #missingCount(): number {
+    return this.#unannounced.filter((range) => !this.#disk.has({ ...range, lengthBytes: 1 })).length
   }
 
   #endRound({ count, startMs }: Round, nowMs: number): void {
@@ -189,19 +214,23 @@ export class LoadPipeline {
     this.#limits.noteRound(count, nowMs - startMs, nowMs)
   }
 
-  /** @returns false if there is no room, or no extent left */
-  #startNext(nowMs: number, isProbe = false): boolean {
-    const turn = this.#hasRoom ? (this.#turn ??= this.#nextTurn()) : undefined
-    if (turn === undefined) return false
+  /** @returns undefined if there is no room, or no extent left */
+  #openTurn(): Turn | undefined {
+    return this.#hasRoom ? (this.#turn ??= this.#nextTurn()) : undefined
+  }
+
+  #startNext(turn: Turn, isProbe: boolean, nowMs: number): void {
     const { job } = turn
     turn.bytes += this.#start(job, isProbe, nowMs)
     turn.count += 1
     const isLast = job.announcedCount === job.extents.length
-    if (!isLast && turn.count < TURN_COUNT && turn.bytes < TURN_BYTES) return true
+    if (isLast || turn.count === TURN_COUNT || turn.bytes >= TURN_BYTES) this.#endTurn(turn)
+  }
+
+  #endTurn({ job }: Turn): void {
     this.#turn = undefined
-    if (!isLast) this.#long.push(job)
+    if (job.announcedCount < job.extents.length) this.#long.push(job)
     else if (job === this.#regions[0]) this.#endRegions()
-    return true
   }
 
   #addRegions(job: Job): void {
@@ -236,7 +265,7 @@ export class LoadPipeline {
     return this.#inFlightCount < inFlightCountMax && this.#inFlightBytes < inFlightBytesMax
   }
 
-  #nextTurn(): { job: Job; count: number; bytes: number } | undefined {
+  #nextTurn(): Turn | undefined {
     this.#wasShort = this.#short.length > 0 && (!this.#wasShort || this.#long.length === 0)
     const job = (this.#wasShort ? this.#short : this.#long).shift()
     return job && { job, count: 0, bytes: 0 }

@@ -21,14 +21,22 @@ const BURST_COUNT_MAX = 1024
 export class RequestProbe {
   /** Whether the next requests are a round. */
   isDue = false
+  /** The size of the extent that has made it due. */
+  extentBytes = 0
   #sinceMs = Number.NEGATIVE_INFINITY
   #pauseMs = PAUSE_MS_MIN
   #count = 0
   #elapsedMs = 0
 
   /** Notes that a share of a block is read only because of the rate. A small one waits longer. */
-  noteReliance(share: number, nowMs: number): void {
-    this.isDue ||= share * (nowMs - this.#sinceMs) >= this.#pauseMs
+  noteReliance(share: number, extentBytes: number, nowMs: number): void {
+    this.isDue = share * (nowMs - this.#sinceMs) >= this.#pauseMs
+    this.extentBytes = extentBytes
+  }
+
+  /** Only larger extents are waiting. The next reliance continues the probe. */
+  postpone(): void {
+    this.isDue = false
   }
 
   /** Notes that the rate has fallen, maybe only for a moment. */

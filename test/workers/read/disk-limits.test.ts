@@ -199,6 +199,50 @@ test('loads of a few records also correct a low request rate', () => {
   expect(volume.readBytes).toBeLessThan(5 * MIB)
 })
 
+test.each([100, 300].flatMap((iops) => [64 * KIB, 256 * KIB, MIB].map((size) => [iops, size])))(
+  'corrects a rate of %i IOPS beside a backlog with messages of %i bytes',
+  (iops, size) => {
+    const [volume, loadCount] = [new Volume(3000, 20e6), 400]
+    volume.dip = (nowMs) => (nowMs < 1000 ? iops : undefined)
+    const sparse = (id: number) =>
+      Array.from({ length: LIST_COUNT }, (_, at) => [(id * LIST_COUNT + at) * 50 * KIB, KIB]).flat()
+    const request = (id: number) => {
+      const isLarge = id % 2 === 1
+      if (isLarge) largeBytes += size
+      const ranges = isLarge ? [1024 * MIB + id * 2 * size, size] : sparse(id / 2)
+      pipeline.add({ id, files: [{ path: 'log', ranges }] })
+    }
+    const pipeline = new LoadPipeline(volume, ({ id }) => id < loadCount && request(id + 8))
+    let largeBytes = 0
+    for (let id = 0; id < 8; id += 2) request(id)
+    while (volume.nowMs < 900) pipeline.step()
+    for (let id = 1; id < 8; id += 2) request(id)
+    while (pipeline.step());
+    const spannedBytes = (loadCount / 2) * LIST_COUNT * 50 * KIB
+    expect((volume.readBytes - largeBytes) / spannedBytes).toBeLessThan(0.3)
+  },
+)
+
+test.each([1, 2, 3])('each load ends once, whatever a probe finds waiting (seed %i)', (seed) => {
+  const random = new SeededRandom(seed)
+  const volume = new Volume(3000, 20e6)
+  volume.dip = (nowMs) => (nowMs % 4000 < 2000 ? 100 : undefined)
+  const ended: number[] = []
+  const pipeline = new LoadPipeline(volume, ({ id }) => ended.push(id))
+  let [id, end] = [0, 0]
+  while (id < 400) {
+    for (let count = 1 + random.below(4); count > 0; count -= 1) {
+      const size = random.below(3) === 0 ? 300 * KIB : KIB
+      const length = 1 + random.below(size === KIB ? 40 : 3)
+      const ranges = Array.from({ length }, () => [(end += 50 * KIB + size), size]).flat()
+      end += size
+      pipeline.add({ id: id++, files: [{ path: 'log', ranges }] })
+    }
+    while (pipeline.step());
+    expect([ended.length, new Set(ended).size]).toEqual([id, id])
+  }
+})
+
 test('records in memory do not make a probe raise the request rate', () => {
   const volume = new Volume(100, 20e6)
   const again = catchUps(volume, KIB, 0.02, 2048)
