@@ -2,13 +2,11 @@
  * The work of the loader's thread. It announces requests to the kernel, which starts them at once,
  * and then waits for a batch of the oldest. So one thread keeps many in flight.
  *
- *     short loads ─┬─ in turns ─▶ announced, in order ─▶ wait, map, verify ─▶ one report per load
- *     long loads ──┘
+ *     loads ─▶ in turns ─▶ announced, in order ─▶ wait, map, verify ─▶ one report per load
  */
 import { cachedViewOf } from '../../engine/base/data-view.ts'
 import { describeError, systemErrorCode } from '../../engine/base/errors.ts'
 import { performance } from '../../engine/base/real-timers.ts'
-import { KIB } from '../../engine/base/units.ts'
 import { flawOf, isRegionIntact, prefetchRecord } from '../../engine/read/record-check.ts'
 import { BLOCK_BYTES, DenseBlocks, type Sweep } from './dense-blocks.ts'
 import {
@@ -19,17 +17,13 @@ import {
   IN_FLIGHT_COUNT_MAX,
 } from './disk-limits.ts'
 import { type Extent, extentsOf, type FileRanges } from './load-plan.ts'
+import { LoadTurns } from './load-turns.ts'
 
 /** Includes the extents that wait for the request of another one. */
 const WAITING_COUNT_MAX = 512
 /** Waiting for each request by itself would cost a thread switch, as much as the request does. */
 const BATCH_COUNT = IN_FLIGHT_COUNT_MAX / 4
 const BATCH_BYTES = IN_FLIGHT_BYTES_MAX / 4
-/** A turn covers a usual pull. */
-const TURN_COUNT = 32
-const TURN_BYTES = 512 * KIB
-/** Such loads have every second turn, so a look-up does not wait behind all backlogs. */
-const SHORT_COUNT_MAX = 2
 
 /** Shared words that the thread writes, see `load-thread.ts`. Both are 0 until it has started. */
 export const LoadWord = { STEP_COUNT: 0, THREAD_ID: 1 } as const
@@ -101,12 +95,6 @@ interface Request extends DiskRange, EndedRequest {
   readonly open: { readonly fd: number; requestCount: number }
 }
 
-interface Turn {
-  readonly job: Job
-  count: number
-  bytes: number
-}
-
 interface Round {
   readonly startMs: number
   readonly count: number
@@ -117,18 +105,13 @@ export class LoadPipeline {
   readonly #onReport: (report: LoadReport) => void
   readonly #limits = new DiskLimits()
   readonly #dense = new DenseBlocks(this.#limits)
-  readonly #short: Job[] = []
-  readonly #long: Job[] = []
-  /** Loads of regions are wanted in their order, so only the first of them takes turns. */
-  readonly #regions: Job[] = []
+  readonly #turns = new LoadTurns<Job>()
   readonly #inFlight: Request[] = []
   /** A file is open only while it has requests in flight, so none outlives its deletion. */
   readonly #files = new Map<string, Request['open']>()
   #unannounced: DiskRange[] = []
   #inFlightCount = 0
   #inFlightBytes = 0
-  #turn: Turn | undefined
-  #wasShort = false
   /** Set while the requests in flight are a round of `request-probe.ts`. */
   #round: Round | undefined
 
@@ -149,9 +132,7 @@ export class LoadPipeline {
     }
     this.#dense.add(extents, nowMs)
     if (extents.length === 0) this.#onReport(job.report)
-    else if (files[0]!.checks === 'regions') this.#addRegions(job)
-    else if (extents.length <= SHORT_COUNT_MAX) this.#short.push(job)
-    else this.#long.push(job)
+    else this.#turns.add(job)
   }
 
   /** Fills the pipeline, and completes its oldest requests. @returns false when there are none */
@@ -177,9 +158,9 @@ export class LoadPipeline {
     const { probe } = this.#limits
     if (probe.isDue && this.#inFlight.length === 0) this.#startRound(nowMs)
     while (!probe.isDue) {
-      const turn = this.#openTurn()
-      if (turn === undefined) break
-      this.#startNext(turn, false, nowMs)
+      const job = this.#nextJob()
+      if (job === undefined) break
+      this.#turns.noteStart(this.#start(job, false, nowMs))
     }
     this.#announce()
   }
@@ -188,19 +169,13 @@ export class LoadPipeline {
   #startRound(startMs: number): void {
     const { probe, requestBytes } = this.#limits
     const bytesMax = Math.max(probe.extentBytes, requestBytes / 2)
-    let passCount = 0
-    while (passCount <= this.#short.length + this.#long.length) {
-      const turn = this.#openTurn()
-      if (turn === undefined) break
-      const { announcedCount, extents } = turn.job
-      if (extents[announcedCount]!.lengthBytes <= bytesMax) this.#startNext(turn, true, startMs)
-      else {
-        this.#endTurn(turn)
-        passCount += 1
-      }
+    for (let job = this.#nextJob(); job !== undefined; job = this.#nextJob()) {
+      if (job.extents[job.announcedCount]!.lengthBytes > bytesMax) this.#turns.pass()
+      else this.#turns.noteStart(this.#start(job, true, startMs))
     }
+    const havePassed = this.#turns.resume()
     if (this.#unannounced.length > 0) this.#round = { startMs, count: this.#missingCount }
-    else if (passCount > 0) probe.postpone()
+    else if (havePassed) probe.postpone()
   }
 
   /** Loads also have records that others have brought into memory. */
@@ -215,31 +190,8 @@ export class LoadPipeline {
   }
 
   /** @returns undefined if there is no room, or no extent left */
-  #openTurn(): Turn | undefined {
-    return this.#hasRoom ? (this.#turn ??= this.#nextTurn()) : undefined
-  }
-
-  #startNext(turn: Turn, isProbe: boolean, nowMs: number): void {
-    const { job } = turn
-    turn.bytes += this.#start(job, isProbe, nowMs)
-    turn.count += 1
-    const isLast = job.announcedCount === job.extents.length
-    if (isLast || turn.count === TURN_COUNT || turn.bytes >= TURN_BYTES) this.#endTurn(turn)
-  }
-
-  #endTurn({ job }: Turn): void {
-    this.#turn = undefined
-    if (job.announcedCount < job.extents.length) this.#long.push(job)
-    else if (job === this.#regions[0]) this.#endRegions()
-  }
-
-  #addRegions(job: Job): void {
-    if (this.#regions.push(job) === 1) this.#long.push(job)
-  }
-
-  #endRegions(): void {
-    this.#regions.shift()
-    if (this.#regions.length > 0) this.#long.push(this.#regions[0]!)
+  #nextJob(): Job | undefined {
+    return this.#hasRoom ? this.#turns.open() : undefined
   }
 
   #announce(): void {
@@ -263,12 +215,6 @@ export class LoadPipeline {
     if (this.#inFlight.length >= WAITING_COUNT_MAX) return false
     const { inFlightBytesMax, inFlightCountMax } = this.#limits
     return this.#inFlightCount < inFlightCountMax && this.#inFlightBytes < inFlightBytesMax
-  }
-
-  #nextTurn(): Turn | undefined {
-    this.#wasShort = this.#short.length > 0 && (!this.#wasShort || this.#long.length === 0)
-    const job = (this.#wasShort ? this.#short : this.#long).shift()
-    return job && { job, count: 0, bytes: 0 }
   }
 
   /** Takes the next extent of a job. @returns the number of bytes that the disk is asked for */

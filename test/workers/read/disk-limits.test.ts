@@ -223,6 +223,34 @@ test.each([100, 300].flatMap((iops) => [64 * KIB, 256 * KIB, MIB].map((size) => 
   },
 )
 
+test.each([
+  [100, 300],
+  [130, 1400],
+  [3000, 300],
+])('with %i IOPS after 100, a probe holds a large look-up for less than %i ms', (iops, msMax) => {
+  const [volume, queueCount] = [new Volume(iops, 20e6), 16]
+  volume.dip = (nowMs) => (nowMs < 3000 ? 100 : undefined)
+  const sparse = (id: number) =>
+    Array.from({ length: LIST_COUNT }, (_, at) => [(id * LIST_COUNT + at) * 50 * KIB, KIB]).flat()
+  const request = (id: number) => pipeline.add({ id, files: [{ path: 'log', ranges: sparse(id) }] })
+  const lookUp = (id: number) => {
+    startMs = volume.nowMs
+    pipeline.add({ id, files: [{ path: 'log', ranges: [1024 * MIB - id * MIB, 256 * KIB] }] })
+  }
+  let startMs = 0
+  const waitsMs: number[] = []
+  const pipeline = new LoadPipeline(volume, ({ id }) => {
+    if (id >= 0) return request(id + queueCount)
+    waitsMs.push(volume.nowMs - startMs)
+    lookUp(id - 1)
+  })
+  for (let id = 0; id < queueCount; id += 1) request(id)
+  while (volume.nowMs < 2000) pipeline.step()
+  lookUp(-1)
+  while (volume.nowMs < 12_000) pipeline.step()
+  expect(Math.max(...waitsMs, volume.nowMs - startMs)).toBeLessThan(msMax)
+})
+
 test.each([1, 2, 3])('each load ends once, whatever a probe finds waiting (seed %i)', (seed) => {
   const random = new SeededRandom(seed)
   const volume = new Volume(3000, 20e6)
