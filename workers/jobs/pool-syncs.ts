@@ -3,10 +3,10 @@
 import { fdatasync } from 'node:fs'
 import { open } from 'node:fs/promises'
 import { systemErrorCode } from '../../engine/base/errors.ts'
+import { Semaphore } from '../../engine/base/semaphore.ts'
 import { IS_WINDOWS } from '../../engine/base/windows-files.ts'
 import type { FileSystem } from '../../engine/file/file-system.ts'
 import type { UnsyncedFiles } from '../../engine/file/sync-files.ts'
-import { Semaphore } from '../threads/semaphore.ts'
 import { isFailedSync } from './outlast-faults.ts'
 
 /** Each sync holds a descriptor, so all stores of a thread share the limit. */

@@ -4,13 +4,14 @@
  * messages. Records that lie far apart are read one by one, if the loader has them at hand: whole
  * blocks would mostly contain those of other queues.
  */
+
+import { Semaphore } from '../../engine/base/semaphore.ts'
 import { alignDown, alignUp, KIB, MIB, PAGE_BYTES } from '../../engine/base/units.ts'
 import type { CommitLog } from '../../engine/log/commit-log.ts'
 import { BlockCache } from '../../engine/read/block-cache.ts'
 import { Block, BlockBudget } from '../../engine/read/block-memory.ts'
 import type { LogRange, LogSpan } from '../../engine/read/log-span.ts'
 import { VerifiedRecords } from '../../engine/read/verified-records.ts'
-import { Semaphore } from '../threads/semaphore.ts'
 import { EXTENT_BYTES_MAX, GAP_BYTES_MAX } from './load-plan.ts'
 import { POOL_READS_MAX } from './load-pool.ts'
 import type { SegmentSource } from './segment-source.ts'

@@ -8,9 +8,9 @@
  * A single read costs one block. A replay soon has requests of several MiB in flight.
  */
 import { setImmediate } from '../../engine/base/real-timers.ts'
+import { Semaphore } from '../../engine/base/semaphore.ts'
 import { alignDown, KIB, MIB } from '../../engine/base/units.ts'
 import type { LogMemory, LogRange, LogSpan } from '../../engine/read/log-span.ts'
-import { Semaphore } from '../threads/semaphore.ts'
 import { Recent } from './recent.ts'
 
 export const BLOCK_BYTES = 256 * KIB

@@ -2,7 +2,6 @@
  * Look-ups: by key (12), by id (33), offsets of a queue by time and at its ends (29-32), and its
  * units (321) (QueryMessageProcessor, AdminBrokerProcessor).
  */
-import { nextTurn } from '../../../engine/base/real-timers.ts'
 import { indexKeyHash, indexTagHash } from '../../../engine/format/index-format.ts'
 import { lightNameOf } from '../../../engine/format/light-names.ts'
 import { decodeMessage } from '../../../engine/format/stored-message.ts'
@@ -30,7 +29,6 @@ import {
   REMOTING_LANGUAGE,
   type RemotingCommand,
 } from '../../remoting/remoting-command.ts'
-import type { RequestHandler } from '../../remoting/request-routes.ts'
 import type { AccessGuard } from '../access/access-guard.ts'
 import { BrokerError } from '../base/broker-error.ts'
 import { readLiveRecord } from '../base/messages-by-key.ts'
@@ -39,6 +37,7 @@ import type { Route } from '../base/routes.ts'
 import type { ConsumerPositions } from '../offsets/consumer-positions.ts'
 import { isQueueOf } from '../topics/queue-ids.ts'
 import type { TopicConfigs } from '../topics/topic-configs.ts'
+import { inTurn } from './look-up-turns.ts'
 import { offsetAtTime } from './offset-at-time.ts'
 
 /** Most messages of a query by unique key (`defaultQueryMaxNum`). */
@@ -76,27 +75,6 @@ export function queryRoutes(parts: QueryRouteParts): readonly Route[] {
     [RequestCode.GET_MIN_OFFSET, (request) => minOffset(parts, request)],
     [RequestCode.GET_EARLIEST_MSG_STORETIME, (request) => earliestTime(parts, request)],
   ]
-}
-
-type LookUp = (request: RemotingCommand, connection: Connection) => Promise<RemotingCommand>
-
-/**
- * Serializes the look-ups of each connection. They copy whole messages, so a burst of small
- * requests would otherwise take gigabytes before the connection's output limit applies.
- */
-function inTurn(lookUp: LookUp): RequestHandler {
-  const latest = new WeakMap<Connection, Promise<unknown>>()
-  return (request, connection) => {
-    const run = async () =>
-      connection.status === 'closed' ? undefined : lookUp(request, connection)
-    const response = latest.get(connection)?.then(run) ?? run()
-    // The dispatcher reports a failure. The response leaves at the end of its tick.
-    latest.set(
-      connection,
-      Promise.allSettled([response]).then(() => nextTurn()),
-    )
-    return response
-  }
 }
 
 async function queryMessage(

@@ -1,5 +1,6 @@
 /** Look-ups of queue offsets and of messages by time, key and id, over the wire. */
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
+import { deferred } from '../../../../engine/base/deferred.ts'
 import { encodeProperties } from '../../../../engine/format/properties-codec.ts'
 import { messagesIn } from '../../../../engine/format/stored-message.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
@@ -123,6 +124,27 @@ describe('a look-up by key', () => {
       const answer = await running.ask(QUERY_MESSAGE, query(`k${number}`))
       expect(bodies(answer)).toEqual([String(number)])
     }
+  })
+
+  test.each([
+    ['key', QUERY_MESSAGE],
+    ['id', VIEW_MESSAGE_BY_ID],
+  ])('a look-up by %s is answered while an earlier one hangs', async (_by, code) => {
+    const { store } = running.server.broker
+    const message = [...messagesIn((await running.ask(QUERY_MESSAGE, query('rare'))).body)][0]!
+    const fields = { ...query('rare'), offset: message.physicalOffset }
+    const disk = deferred<void>()
+    const readRecord = store.readRecord.bind(store)
+    using reads = vi.spyOn(store, 'readRecord')
+    reads.mockImplementationOnce((offset) => disk.promise.then(() => readRecord(offset)))
+    const hanging = running.ask(code, fields)
+    try {
+      await expect.poll(() => reads.mock.calls.length).toBe(1)
+      expect(bodies(await running.ask(code, fields))).toContain(String(message.body))
+    } finally {
+      disk.resolve()
+    }
+    expect(bodies(await hanging)).toContain(String(message.body))
   })
 
   test.each([

@@ -7,11 +7,11 @@ export class Semaphore {
     this.#freeCount = countMax
   }
 
-  async run(task: () => Promise<void>): Promise<void> {
+  async run<T>(task: () => Promise<T>): Promise<T> {
     if (this.#freeCount > 0) this.#freeCount -= 1
     else await new Promise<void>((resolve) => this.#waiting.push(resolve))
     try {
-      await task()
+      return await task()
     } finally {
       const next = this.#waiting.shift()
       if (next === undefined) this.#freeCount += 1

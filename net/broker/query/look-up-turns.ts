@@ -1,0 +1,44 @@
+/**
+ * Serializes the look-ups of each connection. They copy whole messages, so a burst of small
+ * requests would otherwise take gigabytes before the connection's output limit applies.
+ */
+import { deferred } from '../../../engine/base/deferred.ts'
+import { clearTimeout, nextTurn, setTimeout } from '../../../engine/base/real-timers.ts'
+import { Semaphore } from '../../../engine/base/semaphore.ts'
+import type { Connection } from '../../remoting/connection.ts'
+import type { RemotingCommand } from '../../remoting/remoting-command.ts'
+import type { RequestHandler } from '../../remoting/request-routes.ts'
+
+/** After so long the next look-up starts, since a console or a proxy asks for many users. */
+const TURN_MS = 100
+const RUNNING_COUNT_MAX = 4
+
+type LookUp = (request: RemotingCommand, connection: Connection) => Promise<RemotingCommand>
+
+interface Line {
+  readonly running: Semaphore
+  /** Resolves when the turn of the latest look-up ends. */
+  latestTurn?: Promise<void>
+}
+
+export function inTurn(lookUp: LookUp): RequestHandler {
+  const lines = new WeakMap<Connection, Line>()
+  return async (request, connection) => {
+    const line = lines.get(connection) ?? { running: new Semaphore(RUNNING_COUNT_MAX) }
+    lines.set(connection, line)
+    const previousTurn = line.latestTurn
+    const turn = deferred<void>()
+    line.latestTurn = turn.promise
+    await previousTurn
+    return line.running.run(async () => {
+      const overdue = setTimeout(turn.resolve, TURN_MS)
+      try {
+        return connection.status === 'closed' ? undefined : await lookUp(request, connection)
+      } finally {
+        clearTimeout(overdue)
+        // The response leaves at the end of its tick.
+        void nextTurn().then(turn.resolve)
+      }
+    })
+  }
+}

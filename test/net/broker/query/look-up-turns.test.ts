@@ -1,0 +1,29 @@
+import { expect, test } from 'vitest'
+import { type Deferred, deferred } from '../../../../engine/base/deferred.ts'
+import { sleep } from '../../../../engine/base/real-timers.ts'
+import { inTurn } from '../../../../net/broker/query/look-up-turns.ts'
+import { RequestCode } from '../../../../net/protocol/request-code.ts'
+import type { Connection } from '../../../../net/remoting/connection.ts'
+import { createRequest, type RemotingCommand } from '../../../../net/remoting/remoting-command.ts'
+
+test('four look-ups of a connection wait at a time, and the end of any starts the next', async () => {
+  const reads: Deferred<RemotingCommand>[] = []
+  const handle = inTurn(() => {
+    reads.push(deferred())
+    return reads.at(-1)!.promise
+  })
+  const connection = { status: 'open' } as Connection
+  const request = createRequest(RequestCode.VIEW_MESSAGE_BY_ID)
+  const responses = Promise.allSettled(
+    Array.from({ length: 5 }, async () => handle(request, connection)),
+  )
+  await expect.poll(() => reads.length).toBe(4)
+  await sleep(250)
+  expect(reads).toHaveLength(4)
+
+  reads[1]!.reject(new Error('EIO'))
+  await expect.poll(() => reads.length).toBe(5)
+  for (const read of reads) read.resolve(request)
+  const failures = (await responses).map(({ status }) => status === 'rejected')
+  expect(failures).toEqual([false, true, false, false, false])
+})
