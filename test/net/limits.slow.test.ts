@@ -302,10 +302,10 @@ test('Requests in progress', async () => {
 })
 
 test('Unread responses', async () => {
-  const request = requestOf(QUERY_MESSAGE, query(await large(), 'k'))
-  const peer = await connect()
-  peer.socket.pause()
-  peer.send(...Array<RemotingCommand>(500).fill(request))
+  const request = await waitingPull('*')
+  await flood(request, 500)
+  peers.at(-1)!.socket.pause()
+  await send(request.extFields.get('topic')!, Buffer.alloc(4 * MIB - KIB))
   const [, unread] = await server.printed(/at most 134217728 bytes unread: (\d+) bytes/)
   expect(Number(unread)).toBeLessThan(144 * MIB)
 })

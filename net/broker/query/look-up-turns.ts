@@ -1,10 +1,11 @@
 /**
  * Serializes the look-ups of each connection. They copy whole messages, so a burst of small
- * requests would otherwise take gigabytes before the connection's output limit applies.
+ * requests would otherwise take gigabytes, and the connection's output limit would end it.
  */
 import { deferred } from '../../../engine/base/deferred.ts'
-import { clearTimeout, nextTurn, setTimeout } from '../../../engine/base/real-timers.ts'
+import { clearTimeout, nextTurn, setTimeout, sleep } from '../../../engine/base/real-timers.ts'
 import { Semaphore } from '../../../engine/base/semaphore.ts'
+import { MIB } from '../../../engine/base/units.ts'
 import type { Connection } from '../../remoting/connection.ts'
 import type { RemotingCommand } from '../../remoting/remoting-command.ts'
 import type { RequestHandler } from '../../remoting/request-routes.ts'
@@ -12,6 +13,9 @@ import type { RequestHandler } from '../../remoting/request-routes.ts'
 /** After so long the next look-up starts, since a console or a proxy asks for many users. */
 const TURN_MS = 100
 const RUNNING_COUNT_MAX = 4
+/** A look-up starts with at most so much output, so that all responses fit into its limit. */
+const UNSENT_BYTES_MAX = 32 * MIB
+const UNSENT_CHECK_MS = 10
 
 type LookUp = (request: RemotingCommand, connection: Connection) => Promise<RemotingCommand>
 
@@ -31,6 +35,7 @@ export function inTurn(lookUp: LookUp): RequestHandler {
     line.latestTurn = turn.promise
     await previousTurn
     return line.running.run(async () => {
+      await whenOutputHasRoom(connection)
       const overdue = setTimeout(turn.resolve, TURN_MS)
       try {
         return connection.status === 'closed' ? undefined : await lookUp(request, connection)
@@ -41,4 +46,9 @@ export function inTurn(lookUp: LookUp): RequestHandler {
       }
     })
   }
+}
+
+/** The connection of a peer that has stopped reading is closed, which drops its output. */
+async function whenOutputHasRoom(connection: Connection): Promise<void> {
+  while (connection.unsentBytes > UNSENT_BYTES_MAX) await sleep(UNSENT_CHECK_MS)
 }

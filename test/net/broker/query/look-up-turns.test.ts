@@ -6,7 +6,7 @@ import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import type { Connection } from '../../../../net/remoting/connection.ts'
 import { createRequest, type RemotingCommand } from '../../../../net/remoting/remoting-command.ts'
 
-test('four look-ups of a connection wait at a time, and the end of any starts the next', async () => {
+test('four look-ups wait at a time, and the end of any starts the next', async () => {
   const reads: Deferred<RemotingCommand>[] = []
   const handle = inTurn(() => {
     reads.push(deferred())

@@ -1,13 +1,17 @@
 /** Look-ups of queue offsets and of messages by time, key and id, over the wire. */
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { deferred } from '../../../../engine/base/deferred.ts'
+import { MIB } from '../../../../engine/base/units.ts'
 import { encodeProperties } from '../../../../engine/format/properties-codec.ts'
 import { messagesIn } from '../../../../engine/format/stored-message.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { ResponseCode } from '../../../../net/protocol/response-code.ts'
+import { parseAddress } from '../../../../net/remoting/address.ts'
 import type { RemotingCommand } from '../../../../net/remoting/remoting-command.ts'
+import { requestOf } from '../../../helpers/request-of.ts'
 import { RunningStandalone, sendFields } from '../../../helpers/running-standalone.ts'
-import { whenBuilt } from '../../../helpers/until.ts'
+import { until, whenBuilt } from '../../../helpers/until.ts'
+import { RawPeer } from '../../remoting/raw-peer.ts'
 
 const { SEARCH_OFFSET_BY_TIMESTAMP, GET_MAX_OFFSET, GET_MIN_OFFSET } = RequestCode
 const { GET_EARLIEST_MSG_STORETIME, SEND_MESSAGE_V2 } = RequestCode
@@ -145,6 +149,21 @@ describe('a look-up by key', () => {
       disk.resolve()
     }
     expect(bodies(await hanging)).toContain(String(message.body))
+  })
+
+  test('waits for a slow reader, whose responses would exceed its output limit', async () => {
+    const fields = sendFields('T', { i: 'KEYS\u0001large\u0002' })
+    const body = Buffer.alloc(MIB / 2)
+    for (let count = 0; count < 6; count += 1) await running.ask(SEND_MESSAGE_V2, fields, body)
+    const peer = await RawPeer.connect(parseAddress(running.server.brokerAddress).port)
+    peer.socket.pause()
+    peer.send(...Array<RemotingCommand>(60).fill(requestOf(QUERY_MESSAGE, query('large'))))
+    // Without the wait, the peer's look-ups would keep pace with these.
+    for (let count = 0; count < 60; count += 1) await running.ask(QUERY_MESSAGE, query('large'))
+    peer.socket.resume()
+    await until(() => peer.isClosed || peer.commands.length === 60)
+    await peer.close()
+    expect(peer.commands.map(({ code }) => code)).toEqual(Array(60).fill(ResponseCode.SUCCESS))
   })
 
   test.each([
