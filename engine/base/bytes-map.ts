@@ -76,7 +76,7 @@ export class BytesMap<T> {
     this.#records = new Int32Array(records.length)
     this.#bytes = new Uint8Array(this.#records.buffer)
     this.#rows.fill(0)
-    for (let record = 1; record < end; ) {
+    for (let record = 1; record < end;) {
       const value = values[records[record] as number] as T
       const start = (record + HEAD_WORDS) * WORD_BYTES
       const keyEnd = start + (records[record + 2] as number)
@@ -130,7 +130,7 @@ export class BytesMap<T> {
     assert((rowCount & (rowCount - 1)) === 0, 'the number of rows is a power of two')
     this.#rowCount = rowCount
     this.#rows = new Int32Array(rowCount * ROW_WORDS)
-    for (let record = 1; record < this.#recordsEnd; ) {
+    for (let record = 1; record < this.#recordsEnd;) {
       const start = (record + HEAD_WORDS) * WORD_BYTES
       const end = start + (this.#records[record + 2] as number)
       this.#addRow(hashOf(this.#bytes, start, end, this.#records[record + 1] as number), record)

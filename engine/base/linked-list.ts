@@ -61,7 +61,7 @@ export class LinkedList<Item> {
    * that are added meanwhile may be left out.
    */
   every(visit: (item: Item) => boolean): void {
-    for (let link = this.#first; link !== undefined; ) {
+    for (let link = this.#first; link !== undefined;) {
       const { item, next } = link
       if (!visit(item)) return
       link = this.#resumeAt(next)
@@ -70,7 +70,7 @@ export class LinkedList<Item> {
 
   /** Like {@link every}, but slower. */
   *[Symbol.iterator](): Generator<Item> {
-    for (let link = this.#first; link !== undefined; ) {
+    for (let link = this.#first; link !== undefined;) {
       const { item, next } = link
       yield item
       link = this.#resumeAt(next)

@@ -269,7 +269,7 @@ export function sendDatagram(path: string, text: string): void {
 export function findDataRanges(fd: number, sizeBytes: number): { start: number; end: number }[] {
   if (fileAccess() === 'portable') return [{ start: 0, end: sizeBytes }]
   const ranges: { start: number; end: number }[] = []
-  for (let at = 0; at < sizeBytes; ) {
+  for (let at = 0; at < sizeBytes;) {
     const start = Number(libc().lseek(fd, at, SEEK_DATA))
     const end = start < 0 ? start : Number(libc().lseek(fd, start, SEEK_HOLE))
     if (end < 0) {

@@ -53,7 +53,7 @@ export function javaHashOfUtf8(buffer: Buffer, start: number, end: number, seed 
 /** Continues from the first byte that is not ASCII. */
 function hashOfWideUtf8(buffer: Buffer, start: number, end: number, seed: number): number {
   let hash = seed
-  for (let at = start; at < end; ) {
+  for (let at = start; at < end;) {
     const wanted = sequenceBytes(buffer[at]!)
     const present = presentBytes(buffer, at, Math.min(end, at + wanted))
     const codePoint = present === wanted ? codePointOf(buffer, at, wanted) : REPLACEMENT

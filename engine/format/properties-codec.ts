@@ -107,7 +107,7 @@ export function findProperty(
   value: ByteRange,
 ): boolean {
   let found = false
-  for (let entryStart = start; entryStart < end; ) {
+  for (let entryStart = start; entryStart < end;) {
     const separatorAt = endOfName(buffer, entryStart, end)
     const entryEnd = endOfEntry(buffer, separatorAt, end)
     if (
@@ -198,7 +198,7 @@ export class PropertyFinder {
       starts[index] = -1
       ends[index] = -1
     }
-    for (let entryStart = start; entryStart < end; ) {
+    for (let entryStart = start; entryStart < end;) {
       const separatorAt = endOfName(buffer, entryStart, end)
       const entryEnd = endOfEntry(buffer, skipWords(this.#view, separatorAt, end), end)
       const isWhole = isEntry(entryStart, separatorAt, entryEnd)

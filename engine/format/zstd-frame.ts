@@ -88,7 +88,7 @@ function scanBlocks(
   start: number,
 ): { readonly end: number; readonly contentBytesMax: number } | undefined {
   let contentBytesMax = 0
-  for (let at = start; at + BLOCK_HEADER_BYTES <= frame.length; ) {
+  for (let at = start; at + BLOCK_HEADER_BYTES <= frame.length;) {
     const header = frame.readUIntLE(at, BLOCK_HEADER_BYTES)
     const size = header >> BLOCK_SIZE_SHIFT
     const type = (header >> BLOCK_TYPE_SHIFT) & BLOCK_TYPE_MASK

@@ -238,7 +238,7 @@ export class LogScanner {
 
   /** @param toFile the difference between a position in the segment's file and one in the buffer */
   #hasLostBlock(start: number, end: number, toFile: number): boolean {
-    for (let at = start; at < end; ) {
+    for (let at = start; at < end;) {
       const blockEnd = Math.min(
         end,
         alignDown(at + toFile, DISK_BLOCK_BYTES) + DISK_BLOCK_BYTES - toFile,

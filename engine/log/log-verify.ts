@@ -119,7 +119,7 @@ class SegmentVerifier {
     const { throttle = UNTHROTTLED, onRecord, range } = this.#options
     const fromOffset = range?.fromOffset ?? this.#startOffset
     let throttledOffset = fromOffset
-    for (let offset = fromOffset; offset < this.#limit; ) {
+    for (let offset = fromOffset; offset < this.#limit;) {
       const step = this.#look(offset)
       if (step === ScanStep.SEGMENT_END) break
       if (step === ScanStep.RECORD) {
@@ -236,7 +236,7 @@ function describe(scanner: LogScanner, step: ScanStep | Error): string {
 
 /** Positions of all record magics, in ascending order. */
 function* magicsIn(bytes: Buffer): Generator<number, void, undefined> {
-  for (let from = 0; ; ) {
+  for (let from = 0; ;) {
     const places = MAGICS.map((magic) => bytes.indexOf(magic, from)).filter((place) => place >= 0)
     if (places.length === 0) return
     const place = Math.min(...places)

@@ -306,7 +306,7 @@ function copyExcess(files: FileSystem, path: string, segmentBytes: number): stri
   try {
     const target = files.open(copyPath, 'create')
     try {
-      for (let position = 0; ; ) {
+      for (let position = 0; ;) {
         const lengthBytes = files.read(source, buffer, 0, buffer.length, segmentBytes + position)
         if (lengthBytes === 0) break
         writeFully(files, target, buffer, { start: 0, lengthBytes, position })

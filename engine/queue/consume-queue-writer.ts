@@ -49,7 +49,7 @@ export class ConsumeQueueWriter {
 
   /** Stages finished units that follow the newest one. */
   putUnits(units: Buffer): void {
-    for (let at = 0; at < units.length; ) {
+    for (let at = 0; at < units.length;) {
       const count = this.units.stageSome(this.#nextQueueOffset, units, at)
       this.#nextQueueOffset += count
       at += count * CONSUME_QUEUE_UNIT_BYTES

@@ -39,7 +39,7 @@ export function* unitsOf(
   const { directory, fileBytes } = location
   const page = Buffer.alloc(PAGE_UNITS * CONSUME_QUEUE_UNIT_BYTES)
   const placed: PlacedUnit = { queueOffset: fromOffset, unit: createConsumeQueueUnit() }
-  for (let offset = fromOffset; offset < toOffset; ) {
+  for (let offset = fromOffset; offset < toOffset;) {
     const at = offset * CONSUME_QUEUE_UNIT_BYTES
     const position = at % fileBytes
     const wantedBytes = Math.min(page.length, (toOffset - offset) * CONSUME_QUEUE_UNIT_BYTES)

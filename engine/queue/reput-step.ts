@@ -288,7 +288,7 @@ function indexDigests(
   physicalOffset: number,
 ): void {
   let offset = physicalOffset
-  for (let at = 0; at < count; ) {
+  for (let at = 0; at < count;) {
     const next = index.putDigests(digests, at, count, offset)
     if (next === count) return
     at = next

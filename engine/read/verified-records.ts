@@ -48,7 +48,7 @@ export class VerifiedRecords {
   /** Forgets the records that start in a range, and at most a few around it. */
   clear(physicalOffset: number, lengthBytes: number): void {
     const endOffset = physicalOffset + lengthBytes
-    for (let from = physicalOffset; from < endOffset; ) {
+    for (let from = physicalOffset; from < endOffset;) {
       const number = blockOf(from)
       const to = Math.min(endOffset, (number + 1) * BLOCK_BYTES)
       this.#blockAt(number)?.cells.fill(0, byteOf(cellOf(from)), byteOf(cellOf(to - 1)) + 1)

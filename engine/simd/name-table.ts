@@ -136,7 +136,7 @@ export class NameTable {
 /** The parts of a name that consists of several texts, each after its length. */
 export function textsIn(name: Buffer): string[] {
   const texts: string[] = []
-  for (let at = 0; at < name.length; ) {
+  for (let at = 0; at < name.length;) {
     const end = at + WORD_BYTES + name.readInt32LE(at)
     texts.push(name.toString('utf8', at + WORD_BYTES, end))
     at = end

@@ -160,7 +160,7 @@ function isWrittenSince({ files, layout }: Place, truncation: LogTruncation): bo
   const log = { directory: layout.logFolders, segmentBytes }
   const scanner = new LogScanner(files, log, { checkCrc: true })
   try {
-    for (let { offset } = truncation; offset < limit; ) {
+    for (let { offset } = truncation; offset < limit;) {
       const step = scanner.at(offset, limit)
       if (step === ScanStep.SEGMENT_END) offset = scanner.segmentEnd(offset)
       else if (step !== ScanStep.RECORD) break

@@ -118,7 +118,7 @@ function examine(place: Place, start: NextStart, { isWholeLog }: RepairOptions):
   const metOffset = met.decision === 'cut-durable' ? met.findingOffset : undefined
   let cut: RepairCut | undefined
   // A start reads more of a log that was cut, and may meet earlier damage there.
-  for (let at = isWholeLog ? damages[0]?.offset : metOffset; at !== undefined; ) {
+  for (let at = isWholeLog ? damages[0]?.offset : metOffset; at !== undefined;) {
     cut = describeCut(place, listing, cutBetweenCommits(place.files, log, at))
     const [from, until] = [start.scanStartAfter(cut), cut.offset]
     at = damages.find(({ offset, endOffset }) => endOffset > from && offset < until)?.offset

@@ -60,7 +60,7 @@ function canSpareRewrite(files: FileSystem, log: LogLocation, from: number, end:
 function hasRecords(files: FileSystem, log: LogLocation, from: number, endOffset: number): boolean {
   const scanner = new LogScanner(files, log, { checkCrc: true })
   try {
-    for (let offset = from; offset < endOffset; ) {
+    for (let offset = from; offset < endOffset;) {
       const step = scanner.at(offset, endOffset)
       if (step === ScanStep.RECORD) offset += scanner.view.totalBytes
       else if (step === ScanStep.SEGMENT_END) offset = scanner.segmentEnd(offset)

@@ -24,7 +24,7 @@ export function verifyStreams(
 ): StreamFault[] {
   const index = new VerifiedStreams(place)
   const recovery = new StreamRecovery(index)
-  for (const steps = recovery.rewind(log.startOffset); steps.next().done !== true; );
+  for (const steps = recovery.rewind(log.startOffset); steps.next().done !== true;);
   let readOffset = log.startOffset
   const goesOn = (): boolean => {
     const readBytes = index.endOffset - readOffset
@@ -32,7 +32,7 @@ export function verifyStreams(
     return throttle.mayContinue(readBytes)
   }
   try {
-    for (const steps = recovery.replay(log, goesOn); steps.next().done !== true; );
+    for (const steps = recovery.replay(log, goesOn); steps.next().done !== true;);
   } catch (error) {
     // The verification of that segment reports it.
     if (systemErrorCode(error) !== 'STORE_LOG_CORRUPT') throw error

@@ -114,7 +114,7 @@ export class SegmentUnits {
     const { files, log } = this.#local
     const unitsPerFile = location.fileBytes / unitBytesOf(location)
     const entries: PageEntry[] = []
-    for (let index = first; index < end; ) {
+    for (let index = first; index < end;) {
       const count = Math.min(PAGE_UNITS_MAX, end - index, unitsPerFile - (index % unitsPerFile))
       const bytes = this.#read(location, index, count * unitBytesOf(location))
       const physicalOffset = unitPhysicalOffset(bytes, 0)

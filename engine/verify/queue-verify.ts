@@ -232,7 +232,7 @@ export class QueueVerifier {
     page.firstOffset = -1
     let isAnyThere = false
     // A page may extend into the next file.
-    for (let done = 0; done < PAGE_BYTES; ) {
+    for (let done = 0; done < PAGE_BYTES;) {
       const position = (at + done) % this.#fileBytes
       const lengthBytes = Math.min(PAGE_BYTES - done, this.#fileBytes - position)
       const fd = this.#descriptors.get(segmentPath(directory, at + done - position))

@@ -69,7 +69,7 @@ export class SnapshotReader {
   }
 
   #addNames(bytes: Buffer): void {
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const start = at + LENGTH_BYTES
       const end = start + bytes.readUInt16LE(at)
       this.#names.push(bytes.toString('utf8', start, end))
@@ -81,7 +81,7 @@ export class SnapshotReader {
 /** Where the labels and values of each row begin. */
 export function rowsOf({ numbers }: Snapshot): Map<Table, number[]> {
   const rows = new Map<Table, number[]>(TABLES.map((table) => [table, []]))
-  for (let at = 0; at < numbers.length; ) {
+  for (let at = 0; at < numbers.length;) {
     const table = TABLES[numbers[at]!]!
     rows.get(table)!.push(at + 1)
     at += 1 + table.labels.length + table.columns.length

@@ -151,7 +151,7 @@ async function surviveLoss(nameServer: string, { lose, savedOffsets }: Loss): Pr
   const repeated: string[] = []
   const isOver = async (): Promise<boolean> =>
     done.size === COUNT && (await admin.groups.progress(GROUP)).lag === 0
-  for (const endMs = performance.now() + WAIT_MS; performance.now() < endMs; ) {
+  for (const endMs = performance.now() + WAIT_MS; performance.now() < endMs;) {
     const messages = await consumer.receive({ timeoutMs: 100, invisibleMs: HOUR_MS })
     await consumer.ack(messages)
     for (const body of bodiesOf(messages)) done.add(body)

@@ -152,7 +152,7 @@ async function readSome(nameServers: readonly string[]): Promise<void> {
   })
   for (const queue of await reader.fetchQueues('Orders')) {
     await reader.assign([queue])
-    for (let count = 0; count < READ_COUNT; ) {
+    for (let count = 0; count < READ_COUNT;) {
       count += (await reader.poll({ countMax: READ_COUNT - count })).length
     }
     await reader.commit()

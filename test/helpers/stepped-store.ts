@@ -377,7 +377,7 @@ export class SteppedStore {
     const tail = tails.tail(topic, queueId)
     const result = createQueueRecords()
     const messages: StoredMessage[] = []
-    for (let queueOffset = 0; queueOffset < tail.nextQueueOffset; ) {
+    for (let queueOffset = 0; queueOffset < tail.nextQueueOffset;) {
       reader.queue(queue, tail, { queueOffset, messageCountMax: 32 }, result, new Missing())
       if (result.nextBeginOffset <= queueOffset)
         throw new Error(`${result.status} at ${queueOffset}`)

@@ -196,7 +196,7 @@ async function gather(
   read: (countSoFar: number) => Promise<string[]>,
 ): Promise<string[]> {
   const bodies: string[] = []
-  for (let emptyCount = 0; bodies.length < count; ) {
+  for (let emptyCount = 0; bodies.length < count;) {
     const more = await read(bodies.length)
     bodies.push(...more)
     emptyCount = more.length > 0 ? 0 : emptyCount + 1

@@ -194,7 +194,7 @@ async function expectQueue(
   const { topic, queueId, minOffset, maxOffset } = queue
   const messages: StoredMessage[] = []
   const deadlineMs = performance.now() + BUILD_TIMEOUT_MS
-  for (let offset = minOffset; offset < maxOffset && performance.now() < deadlineMs; ) {
+  for (let offset = minOffset; offset < maxOffset && performance.now() < deadlineMs;) {
     const found = await store.read(topic, queueId, offset)
     expect(found).toMatchObject({ minOffset, maxOffset })
     messages.push(...found.messages)

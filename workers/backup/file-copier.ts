@@ -80,7 +80,7 @@ export class FileCopier {
   ): void {
     this.#create(source, to, (target, sizeBytes) => {
       this.#files.setLength(target, sizeBytes)
-      for (let position = 0; position < usedBytes; ) {
+      for (let position = 0; position < usedBytes;) {
         const bytes = this.#read(source, position, usedBytes - position)
         if (bytes.length === 0) return
         this.#writeSparse(target, bytes, position)
@@ -105,7 +105,7 @@ export class FileCopier {
     disableReadAhead(source)
     let hasData = false
     for (const { start, end } of findDataRanges(source, sizeBytes)) {
-      for (let position = start; position < end; ) {
+      for (let position = start; position < end;) {
         const wantedBytes = Math.min(end - position, Math.max(CHUNK_BYTES_MIN, position - start))
         const bytes = this.#read(source, position, wantedBytes)
         if (bytes.length === 0) return
@@ -125,7 +125,7 @@ export class FileCopier {
   /** @returns false when there were only zeros */
   #writeSparse(target: number, bytes: Buffer, position: number): boolean {
     let hasData = false
-    for (let start = 0; start < bytes.length; ) {
+    for (let start = 0; start < bytes.length;) {
       let end = start
       while (end < bytes.length && !isZeroPage(bytes, end)) end += PAGE_BYTES
       const lengthBytes = Math.min(end, bytes.length) - start

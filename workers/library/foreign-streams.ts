@@ -56,7 +56,7 @@ export class ForeignStreams {
     let [next, offset] = await this.use(
       (view, log) => [view.nextOffset(view.find(topic, stream)), log.maxOffset] as const,
     )
-    for (const endOffset = logEnd(offset); offset < endOffset; ) {
+    for (const endOffset = logEnd(offset); offset < endOffset;) {
       const { records, nextOffset } = await this.#segments.readRun(offset, endOffset)
       const last = records.findLast((record) => record.topic === topic && record.stream === stream)
       next = Math.max(next, (last?.streamOffset ?? -1) + 1)

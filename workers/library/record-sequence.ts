@@ -192,7 +192,7 @@ class LogSequence implements RecordSequence {
       if (edge === 'start' && storeTimestampMs >= timestampMs) found ??= physicalOffset
       if (edge === 'end' && storeTimestampMs < timestampMs) found = physicalOffset + totalBytes
     }
-    for (let offset = start; offset < end; ) {
+    for (let offset = start; offset < end;) {
       offset = await this.#segments.walk(offset, maxOffset, visit)
       if (edge === 'start' && found !== undefined) break
     }

@@ -84,7 +84,7 @@ class Cursor {
     const toMs = typeof to === 'object' ? to.getTime() : Number.POSITIVE_INFINITY
     /** Until the first record, a scan without an offset begins wherever the data does. */
     let maySkip = skipsGone || typeof from !== 'number'
-    for (let offset = await this.#start(); offset < toOffset && this.#leftCount > 0; ) {
+    for (let offset = await this.#start(); offset < toOffset && this.#leftCount > 0;) {
       if (stop.aborted) return
       if (offset < this.#range.minOffset && !maySkip) throw this.#gone(offset)
       offset = Math.max(offset, this.#range.minOffset)
@@ -145,7 +145,7 @@ class Cursor {
     if (typeof from === 'number') return this.#checked(from)
     if (from === 'first') return this.#range.minOffset
     if (from !== 'last') return this.#findTime('start', from.getTime())
-    for (let end = this.#range.maxOffset; end > this.#range.minOffset; ) {
+    for (let end = this.#range.maxOffset; end > this.#range.minOffset;) {
       const page = await this.#read((range) => this.#sequence.before(end, range))
       const last = page?.records.at(-1)
       if (last !== undefined) return this.#offsetOf(last)
@@ -162,7 +162,7 @@ class Cursor {
     if (typeof from === 'object') return this.#findTime('end', from.getTime() + 1)
     if (from === 'last') return maxOffset
     if (from !== 'first') return Math.min(from + 1, maxOffset)
-    for (let offset = 0; (offset = Math.max(offset, this.#range.minOffset)) < maxOffset; ) {
+    for (let offset = 0; (offset = Math.max(offset, this.#range.minOffset)) < maxOffset;) {
       const page = await this.#read((range) => this.#sequence.after(offset, range))
       const first = page?.records[0]
       if (first !== undefined) return this.#offsetOf(first) + 1

@@ -154,7 +154,7 @@ async function findFirst(
   }
   if (queue !== undefined) return source.recordAt(queue, from)
   // The end of a segment's last record leads to the next segment.
-  for (let offset = from; offset < maxOffset; ) {
+  for (let offset = from; offset < maxOffset;) {
     const { records, nextOffset } = await source.segments
       .readRun(offset, maxOffset)
       .catch((cause: unknown) => {

@@ -96,7 +96,7 @@ export class UnbuiltQueues {
       const topic = bytes.toString('utf8', view.topicStart, view.topicEnd)
       if (topic === queue.topic && entersConsumeQueue(view.sysFlag)) found = view.physicalOffset
     }
-    for (let offset = stretch.startOffset; offset < stretch.endOffset; ) {
+    for (let offset = stretch.startOffset; offset < stretch.endOffset;) {
       offset = await this.#segments.walk(offset, stretch.endOffset, visit)
     }
     return found

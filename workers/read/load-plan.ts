@@ -54,7 +54,7 @@ export function extentsOf(files: readonly FileRanges[]): Extent[] {
     let last: Extent | undefined
     for (let index = 0; index < ranges.length; index += 2) {
       const end = ranges[index]! + ranges[index + 1]!
-      for (let position = ranges[index]!; position < end; ) {
+      for (let position = ranges[index]!; position < end;) {
         if (last === undefined || !canJoin(last, position)) {
           last = { file, position, lengthBytes: 0, extraBytes: 0, rangesEnd: index }
           extents.push(last)

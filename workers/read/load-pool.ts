@@ -134,7 +134,7 @@ async function readRange(range: ColdRange, target: Buffer): Promise<boolean> {
   const fd = openSync(path, 'r')
   try {
     disableReadAhead(fd)
-    for (let done = 0; done < lengthBytes; ) {
+    for (let done = 0; done < lengthBytes;) {
       const { bytesRead } = await readFile(fd, target, done, target.length - done, position + done)
       if (bytesRead === 0) return false
       done += bytesRead

@@ -81,7 +81,7 @@ export async function readUnits(
   const reader = store.reads
   const next = queue instanceof BatchQueue ? batchPages(store, queue) : plainPages(store, queue)
   const found: QueueUnit[] = []
-  for (let offset = fromOffset; offset < endOffset; ) {
+  for (let offset = fromOffset; offset < endOffset;) {
     const units: QueueUnit[] = []
     const pageOffset = offset
     offset = await reader.run((missing) => next(pageOffset, units, missing))

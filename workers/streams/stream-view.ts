@@ -110,7 +110,7 @@ export class StreamView {
   async places(id: number, from: number, to: number, reverse: boolean): Promise<StreamPlaces> {
     const walk = this.#index.walk(id, from, to, reverse)
     try {
-      for (const cold: ColdRange[] = []; !walk.step(cold); ) {
+      for (const cold: ColdRange[] = []; !walk.step(cold);) {
         if (cold.length > 0) await loader.load(byFile(cold.splice(0))).catch(unlessExpired)
       }
     } catch (error) {

@@ -19,7 +19,7 @@ export class DownloadVerifier {
     for (const block of blocks) {
       // From shared memory, only `fill` is a memcpy.
       bytes.fill(block, 0, block.length)
-      for (let at = 0; at + RECORD_MIN_BYTES <= block.length; ) {
+      for (let at = 0; at + RECORD_MIN_BYTES <= block.length;) {
         const end = at + recordBytesAt(bytes, at, physicalOffset + base + at)
         if (end > block.length || (end === at && at >= SEARCHED_BYTES_MAX)) break
         if (end > at && isIntact(this.#buffer, at, end)) starts.push(base + at)

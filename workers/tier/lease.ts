@@ -92,7 +92,7 @@ export async function waitForLeaseExpiry(
   const saidMs = parseJson(lease.bytes, hasLength)?.leaseMs ?? Number.POSITIVE_INFINITY
   const leaseMs = Math.min(saidMs, MISSED_COUNT * LOOK_MS_MAX)
   await objects.put(key, jsonLine({ knockedMs: systemClock(), leaseMs }))
-  for (const endMs = performance.now() + leaseMs; performance.now() < endMs; ) {
+  for (const endMs = performance.now() + leaseMs; performance.now() < endMs;) {
     await sleep(POLL_MS)
     const found = await objects.get(key)
     if (found === undefined) return

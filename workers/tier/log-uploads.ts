@@ -152,7 +152,7 @@ export class LogUploads {
 
   /** Uploads that run at the same time take turns, so the tail does not wait for a segment. */
   async #throttle(lengthBytes: number): Promise<void> {
-    for (let restBytes = lengthBytes; restBytes > 0; ) {
+    for (let restBytes = lengthBytes; restBytes > 0;) {
       const bytesPerMs = Number(Atomics.load(this.#setup.rate, 0)) / SECOND_MS
       if (bytesPerMs === 0) return
       const turnBytes = Math.min(restBytes, Math.ceil(TURN_MS * bytesPerMs))
@@ -170,7 +170,7 @@ function queueContent(units: SegmentUnits, table: Buffer): ObjectContent {
   return {
     sizeBytes: units.unitBytes + table.length,
     read: async (target) => {
-      for (let at = 0; at < target.length; ) {
+      for (let at = 0; at < target.length;) {
         if (rest.length === 0) rest = pages.next().value ?? table
         const count = rest.copy(target, at)
         rest = rest.subarray(count)

@@ -74,7 +74,7 @@ async function abandoned(
   logger: Logger,
 ): Promise<Manifest | undefined> {
   const shared = new SharedManifest(objects)
-  for (let endedTerm = 0; ; ) {
+  for (let endedTerm = 0; ;) {
     const manifest = await shared.load()
     if (manifest === undefined || manifest.writer.term === endedTerm) return manifest
     logger.info(`checking whether ${manifest.writer.place} still uses ${tier}`)

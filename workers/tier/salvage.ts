@@ -40,7 +40,7 @@ export async function salvageStore(whole: Restore): Promise<RestoredRange & { lo
       (!key.startsWith('queues/') && startOffsetOf(key) >= firstSegmentOf(whole))
     if (isNeeded) await doWithout(key)
   }
-  for (const tried = new Set<string>(); ; ) {
+  for (const tried = new Set<string>(); ;) {
     try {
       return { ...(await restoreStore(restore)), losses }
     } catch (error) {

@@ -221,7 +221,7 @@ export class Tier implements Holder, StoreTier {
     const hasEnded = round.then(() => true)
     if (this.#isOwner && isNew) await round
     // Only the question whether another writer is running keeps a start waiting for longer.
-    for (let mayWait = isReached; mayWait && !(await within(BRIEF_WAIT_MS, hasEnded)); ) {
+    for (let mayWait = isReached; mayWait && !(await within(BRIEF_WAIT_MS, hasEnded));) {
       mayWait = await this.#uploader.call('isContested')
     }
     const { problem } = this
@@ -256,7 +256,7 @@ export class Tier implements Holder, StoreTier {
     const { segmentBytes, startOffset } = this.#store.log.segments
     const trimOffset = Math.min(alignDown(offset, segmentBytes), startOffset)
     this.#expiry.trimOffset = Math.max(this.#expiry.trimOffset, trimOffset)
-    for (let before = -1; this.#downloads.history.startOffset < trimOffset; ) {
+    for (let before = -1; this.#downloads.history.startOffset < trimOffset;) {
       if (this.#downloads.history.startOffset === before) {
         throw new StoreError('STORE_SEGMENT_NEEDED', "the tier's oldest segment is still needed")
       }
@@ -417,7 +417,7 @@ export class Tier implements Holder, StoreTier {
 
   async #uploadUntil({ endOffset, takenMs }: Snapshot, isLeading: () => boolean): Promise<void> {
     const { building } = this.#store
-    for (let hasTail = false; ; ) {
+    for (let hasTail = false; ;) {
       if (!hasTail && this.#isTailDue) {
         hasTail = true
         if ((await this.#isFinal(endOffset, building.isLimited)) && isLeading()) {
@@ -480,7 +480,7 @@ export class Tier implements Holder, StoreTier {
     // What was moved out of a segment before its local deletion is uploaded up to here.
     const limit = Math.min(this.#view.progress?.localOffset ?? 0, store.log.segments.startOffset)
     // Uploads go first, so a round drops only some of many segments.
-    for (const endMs = performance.now() + STEP_WAIT_MS; performance.now() < endMs; ) {
+    for (const endMs = performance.now() + STEP_WAIT_MS; performance.now() < endMs;) {
       const [oldest] = this.#downloads.history.segments
       if (oldest === undefined || oldest.endOffset > limit) return
       const verdict = await this.#expiry.review(oldest)

@@ -135,7 +135,7 @@ export function propertiesIn(responses: Buffer): Uint8Array[] {
   if (codeOf(responses) === Code.MESSAGE_NOT_FOUND) return []
   checkStatus(responses)
   const all: Uint8Array[] = []
-  for (let at = 0; at < responses.length; ) {
+  for (let at = 0; at < responses.length;) {
     const end = at + PREFIX_BYTES + responses.readUInt32BE(at + LENGTH_AT)
     const properties = find(responses.subarray(at + PREFIX_BYTES, end), Path.PROPERTIES)?.bytes()
     if (properties !== undefined) all.push(properties)
@@ -154,7 +154,7 @@ function ackOf(head: Buffer, properties: Uint8Array): Buffer {
 /** Reads no more of a message than the way to one field. @returns a reader at its value */
 function find(message: Uint8Array, path: readonly number[]): protobuf.Reader | undefined {
   const reader = protobuf.Reader.create(message)
-  for (let depth = 0, end = reader.len; reader.pos < end; ) {
+  for (let depth = 0, end = reader.len; reader.pos < end;) {
     const tag = reader.uint32()
     if (tag >>> WIRE_TYPE_BITS !== path[depth]) reader.skipType(tag & WIRE_TYPE_MASK)
     else if (++depth === path.length) return reader

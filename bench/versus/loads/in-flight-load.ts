@@ -54,7 +54,7 @@ export async function measureInFlight(place: BrokerPlace, messageCount: number):
 }
 
 async function popAll(pop: Pop, topic: string): Promise<number> {
-  for (let total = 0; ; ) {
+  for (let total = 0; ;) {
     const { count, restCount } = await pop(topic, HELD_MS)
     total += count
     if (restCount === 0) return total

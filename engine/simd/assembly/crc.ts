@@ -62,7 +62,7 @@ function sumOfVectors(at: usize, end: usize): u32 {
   v128.store(CLEARED - oddBytes, inline.always(changed(at, CLEARED - oddBytes)))
   at += oddBytes
   let to = CLEARED
-  for (const clearedEnd = end - VECTOR_REACH_BYTES; at < clearedEnd; ) {
+  for (const clearedEnd = end - VECTOR_REACH_BYTES; at < clearedEnd;) {
     if (to === CLEARED_END) {
       memory.copy(CLEARED - VECTOR_REACH_BYTES, to - VECTOR_REACH_BYTES, VECTOR_REACH_BYTES)
       to = CLEARED

@@ -10,7 +10,7 @@ export function appendSpans<Output extends Pick<ConnectionOutput, 'appendParts'>
   leases: Leases,
   onOverdue: (output: Output) => void,
 ): void {
-  for (let first = 0; first < spans.length; ) {
+  for (let first = 0; first < spans.length;) {
     const span = spans[first]!
     let end = first + 1
     while (spans[end]?.memory === span.memory) end += 1

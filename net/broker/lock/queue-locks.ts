@@ -69,7 +69,7 @@ export class QueueLocks implements Capability {
 
   /** Removes expired locks of some groups, so that no memory is kept for those that are gone. */
   everySecond(nowMs: number): void {
-    for (let left = SWEPT_PER_SECOND; left > 0; ) {
+    for (let left = SWEPT_PER_SECOND; left > 0;) {
       const next = this.#unswept.next()
       if (next.done === true) {
         this.#unswept = this.#locks.entries()

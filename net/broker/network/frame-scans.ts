@@ -54,7 +54,7 @@ export class FrameScans {
     const { pack, requestsAt: request, scanRequest } = this.#scanner
     const start = this.#readAt
     const end = start + report.count
-    for (let at = start; at < end && report.end <= SCANS_END_MAX; ) {
+    for (let at = start; at < end && report.end <= SCANS_END_MAX;) {
       if (scanRequest(at, end, request) === 0) return
       const frameEnd = this.#int(Scanned.REQUEST_FRAME_END)
       this.#addChecksum()

@@ -168,7 +168,7 @@ class TakenSends implements Senders {
   }
 
   sendFrames(bytes: Buffer, start: number, end: number): void {
-    for (let at = start; at < end; ) {
+    for (let at = start; at < end;) {
       const frameEnd = at + HEADER_WORD_AT + readUint32(bytes, at)
       this.#respond(bytes, at, frameEnd)
       at = frameEnd

@@ -159,7 +159,7 @@ export class PopQueue implements PopProgress, QueueName, KnownStream {
   oldest(countMax: number): Delivery[] {
     const deliveries = this.#deliveries
     const oldest: Delivery[] = []
-    for (let row = deliveries.next(); row !== NO_ROW && oldest.length < countMax; ) {
+    for (let row = deliveries.next(); row !== NO_ROW && oldest.length < countMax;) {
       oldest.push(deliveries.at(row))
       row = deliveries.next(row + 1)
     }

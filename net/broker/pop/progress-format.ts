@@ -39,7 +39,7 @@ export function encodeProgress(progress: QueueProgress): string {
     writer.write(number)
   }
   const before = { endOffset: 0, popTimeMs: 0, invisibleMs: 0, prefetch: 0 }
-  for (let row = deliveries.next(); row !== NO_ROW; ) {
+  for (let row = deliveries.next(); row !== NO_ROW;) {
     const first = deliveries.at(row)
     let length = 0
     do {

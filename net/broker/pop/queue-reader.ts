@@ -130,7 +130,7 @@ function addReader(readers: Readers, queue: QueueName): void {
 function recordsIn(bytes: Buffer): Buffer[] {
   const end = bytes.length
   const records: Buffer[] = []
-  for (let at = 0; at < end; ) {
+  for (let at = 0; at < end;) {
     const size = readInt32(bytes, at + RECORD_SIZE_AT)
     if (size < RECORD_MIN_BYTES || at + size > end) {
       throw new StoreError('STORE_RECORD_CORRUPT', `a record has the impossible size ${size}`)

@@ -159,7 +159,7 @@ async function recordsFrom(
   const records: Omit<Place, 'isLast'>[] = []
   let sliceEndMs = performance.now() + SLICE_MS
   try {
-    for (let offset = start; scanner.at(offset, limit) === ScanStep.RECORD; ) {
+    for (let offset = start; scanner.at(offset, limit) === ScanStep.RECORD;) {
       const { totalBytes, storeTimestampMs: timestampMs } = scanner.view
       records.push({ offset, endOffset: offset + totalBytes, timestampMs })
       offset += totalBytes

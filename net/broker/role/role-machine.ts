@@ -161,7 +161,7 @@ export class RoleMachine<T extends Instance> {
 
   /** Waits for all changes: a broker that is just opening may find another difference. */
   async #settle(): Promise<void> {
-    for (let change: unknown; change !== this.#change; ) {
+    for (let change: unknown; change !== this.#change;) {
       change = this.#change
       await this.#change
     }

@@ -190,7 +190,7 @@ export class TopicDeletions extends SavedMap<Deletion> implements Capability, Re
 
   async #complete(topic: string, offsetAtConfirmation?: () => number): Promise<void> {
     const { store, durability } = this.#parts
-    for (let deletion = this.byKey.get(topic); deletion && this.isPending(topic); ) {
+    for (let deletion = this.byKey.get(topic); deletion && this.isPending(topic);) {
       if (deletion.isConfirmed) {
         assert(deletion.offset <= store.log.appendedOffset, 'a deletion lies within the log')
         await store.deleteTopic(topic, deletion.offset)

@@ -95,7 +95,7 @@ export class DLedgerLog implements Disposable {
   }
 
   #readEntries(startOffset: number, visit: RecordVisitor): LogEnd | undefined {
-    for (let offset = startOffset; ; ) {
+    for (let offset = startOffset; ;) {
       const header = this.#headerAt(offset)
       if (header === 'blank') return undefined
       if (header === 'zeros') return { offset, found: undefined }

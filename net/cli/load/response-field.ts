@@ -35,7 +35,7 @@ export class ResponseField {
     at += this.#name.length
     while (at < end && (buffer[at] === COLON || buffer[at]! <= SPACE)) at += 1
     this.start = buffer[at] === QUOTE ? at + 1 : at
-    for (at = this.start; at < end && !endsValue(buffer[at]!); ) at += 1
+    for (at = this.start; at < end && !endsValue(buffer[at]!);) at += 1
     this.bytes = at - this.start
     return true
   }

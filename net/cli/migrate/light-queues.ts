@@ -160,7 +160,7 @@ class QueueFiles implements Disposable {
 
   async #fill(id: number, start: number, first: number, end: number): Promise<void> {
     writePreBlankUnits(this.#units, 0, first - start)
-    for (let offset = first; offset < end; ) {
+    for (let offset = first; offset < end;) {
       const { physicalOffsets, sizes } = await this.#streams.places(id, offset, end, false)
       for (const [at, physicalOffset] of physicalOffsets.entries()) {
         const position = (offset + at - start) * UNIT_BYTES

@@ -45,7 +45,7 @@ function networksIn(octets: readonly string[]): readonly string[] | undefined {
 /** Divides a range of one octet into blocks, each with the number of its fixed bits. */
 function blocksOf(first: number, last: number): (readonly [start: number, bits: number])[] {
   const blocks: (readonly [number, number])[] = []
-  for (let start = first; start <= last; ) {
+  for (let start = first; start <= last;) {
     let bits = OCTET_BITS
     // Double the block while it begins at a multiple of its length, and ends in the range.
     for (let size = 2; start % size === 0 && start + size - 1 <= last && bits > 0; size *= 2)

@@ -69,7 +69,7 @@ export class PopFeed {
   /** Never rejects. */
   async #run(): Promise<void> {
     const { hasRoom, resumed } = this.#options
-    for (let waitMs = 0; ; ) {
+    for (let waitMs = 0; ;) {
       await resumed()
       if (this.#isStopped) return
       if (hasRoom(this) && this.#freeBytes > 0) {

@@ -64,7 +64,7 @@ export class Receiver {
    */
   async receive(request: PopRequest): Promise<readonly PoppedMessage[]> {
     const deadlineMs = performance.now() + request.waitMs
-    for (let isLast = false; !isLast && !this.#isClosed; ) {
+    for (let isLast = false; !isLast && !this.#isClosed;) {
       // The last round does not rely on notifications.
       isLast = performance.now() >= deadlineMs
       for (const entry of this.#entries) {
@@ -120,7 +120,7 @@ export class Receiver {
     entry.isReady = false
     const { source } = entry
     const waitMs = this.#context.isOrderly ? ORDERLY_WATCH_MS : WAIT_MS_MAX
-    for (let pauseMs = firstPauseMs; ; ) {
+    for (let pauseMs = firstPauseMs; ;) {
       await sleep(pauseMs, undefined, { ref: false })
       if (this.#entries.length === 1 || !this.#entries.includes(entry)) break
       try {

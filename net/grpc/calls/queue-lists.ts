@@ -95,7 +95,7 @@ function* slicesOf(name: ListName, lists: Section, shared: readonly Buffer[]): G
   const roundBytesMax = shared.reduce((sum, { length }) => sum + length + OWN_BYTES_MAX, 0)
   const roundsPerSlice = Math.ceil(SLICE_COUNT / lists.length)
   const nextIds = lists.map(() => 0)
-  for (let round = 0; round < roundCount; ) {
+  for (let round = 0; round < roundCount;) {
     const end = Math.min(round + roundsPerSlice, roundCount)
     const bytes = Buffer.allocUnsafe((end - round) * roundBytesMax)
     let at = 0

@@ -133,7 +133,7 @@ export function scanSendResponse(bytes: Buffer): { code: number; isHalf: boolean
       reader.skip(outer, bytes.length)
       continue
     }
-    for (const end = reader.enter(bytes.length); reader.at < end; ) {
+    for (const end = reader.enter(bytes.length); reader.at < end;) {
       const tag = reader.tag(end)
       if (outer === STATUS && tag === CODE) result.code = reader.int32(end)
       else reader.skip(tag, end)

@@ -69,7 +69,7 @@ export class FrameReader {
   #collect(bytes: Buffer, start: number, end: number): number {
     this.#cut ??= Buffer.allocUnsafeSlow(HEAD_BYTES + PAYLOAD_BYTES_MAX)
     const cut = this.#cut
-    for (let at = start; ; ) {
+    for (let at = start; ;) {
       const neededBytes = this.#cutBytes < HEAD_BYTES ? HEAD_BYTES : frameBytesAt(cut, 0)
       if (this.#cutBytes === neededBytes) {
         this.#cutBytes = 0

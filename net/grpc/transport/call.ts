@@ -332,7 +332,7 @@ export class Call implements StreamListener {
   }
 
   onData(bytes: Buffer, start: number, end: number): void {
-    for (let at = start; at < end && this.#onRequest !== undefined; ) {
+    for (let at = start; at < end && this.#onRequest !== undefined;) {
       const hasPrefix = this.#partial === undefined && end - at >= PREFIX_BYTES
       const next = hasPrefix ? at + this.#checkedSizeAt(bytes, at) : end + 1
       if (!this.isOpen) return

@@ -36,7 +36,7 @@ export function decryptLegacyKey(pem: string, password: string): Buffer | undefi
 /** The contents of consecutive DER items: each has a tag, a length and its contents. */
 function derItems(bytes: Buffer = Buffer.alloc(0)): readonly Buffer[] {
   const items: Buffer[] = []
-  for (let at = 0; at + 1 < bytes.length; ) {
+  for (let at = 0; at + 1 < bytes.length;) {
     const first = bytes[at + 1]!
     const lengthAt = at + 2
     const start = lengthAt + Math.max(0, first - DER_LONG_LENGTH)

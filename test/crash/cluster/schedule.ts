@@ -91,8 +91,8 @@ export async function shorten<T>(
   hasTime: () => boolean,
 ): Promise<readonly T[]> {
   let shortest = failing
-  for (let size = Math.ceil(shortest.length / 2); size > 0; ) {
-    for (let at = 0; at < shortest.length; ) {
+  for (let size = Math.ceil(shortest.length / 2); size > 0;) {
+    for (let at = 0; at < shortest.length;) {
       if (!hasTime()) return shortest
       const shorter = await fails(shortest.toSpliced(at, size))
       if (shorter === undefined) at += size

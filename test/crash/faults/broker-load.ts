@@ -140,7 +140,7 @@ export class BrokerLoad implements Load {
    */
   async #pull(topic: string, end = 0): Promise<StoredMessage[]> {
     const messages: StoredMessage[] = []
-    for (let queueOffset = 0; ; ) {
+    for (let queueOffset = 0; ;) {
       const response = await this.#ask(RequestCode.PULL_MESSAGE, pullFields(topic, { queueOffset }))
       const next = Number(response.extFields.get('nextBeginOffset') ?? queueOffset)
       messages.push(...messagesIn(response.body, { checkCrc: true }))

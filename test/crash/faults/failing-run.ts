@@ -63,7 +63,7 @@ export class FailingRun {
   /** Sends until `count` messages are acknowledged. Some may be refused. */
   async sendAcross(count: number): Promise<void> {
     const endMs = performance.now() + ACROSS_MS_MAX
-    for (const end = this.acked.length + count; this.acked.length < end; ) {
+    for (const end = this.acked.length + count; this.acked.length < end;) {
       const answer = await this.send()
       if (answer.code === ResponseCode.SUCCESS) continue
       if (performance.now() > endMs) throw new Error(`still refused: ${answer.remark}`)

@@ -121,7 +121,7 @@ export class KilledBroker {
     const end = await this.endOf(topic, queueId)
     const messages: StoredMessage[] = []
     const untilMs = performance.now() + TIMEOUT_MS
-    for (let queueOffset = 0; queueOffset < end; ) {
+    for (let queueOffset = 0; queueOffset < end;) {
       const fields = pullFields(topic, { queueId, queueOffset, maxMsgNums: MESSAGES_PER_PULL })
       const answer = await this.ask(RequestCode.PULL_MESSAGE, fields)
       const next = Number(answer.extFields.get('nextBeginOffset'))

@@ -114,11 +114,11 @@ export class MappingStress {
   /** Reads messages from the other threads. @param isChecking checks one of their views */
   serve(isChecking: boolean): void {
     const { next, previous } = this.#parts
-    for (let received = receiveMessageOnPort(previous); received !== undefined; ) {
+    for (let received = receiveMessageOnPort(previous); received !== undefined;) {
       this.#requests.push(received.message as CheckRequest)
       received = receiveMessageOnPort(previous)
     }
-    for (let received = receiveMessageOnPort(next); received !== undefined; ) {
+    for (let received = receiveMessageOnPort(next); received !== undefined;) {
       this.#onMessage(received.message as PeerMessage)
       received = receiveMessageOnPort(next)
     }

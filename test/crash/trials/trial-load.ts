@@ -85,7 +85,7 @@ export class TrialLoad {
   async #readAll(group: LocalGroup, name: string): Promise<Map<string, string>> {
     const found = new Map<string, string>()
     for (const [queueId, end] of this.#ends) {
-      for (let queueOffset = 0; queueOffset < end; ) {
+      for (let queueOffset = 0; queueOffset < end;) {
         const fields = pullFields(TOPIC, { queueId, queueOffset, maxMsgNums: 1000 })
         // Consumers wait until the master has heard what its slaves have.
         const messages = await wait(`message ${queueOffset} of queue ${queueId}`, async () => {

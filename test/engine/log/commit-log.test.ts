@@ -97,7 +97,7 @@ function scan(disk: MemoryDisk, until: number): string[] {
   const location = { directory: '/log', segmentBytes: SEGMENT_BYTES }
   const scanner = new LogScanner(disk, location, { checkCrc: true })
   const found: string[] = []
-  for (let offset = 0; offset < until; ) {
+  for (let offset = 0; offset < until;) {
     const step = scanner.at(offset, until)
     if (step === ScanStep.SEGMENT_END) {
       offset = scanner.segmentEnd(offset)

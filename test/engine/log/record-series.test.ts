@@ -56,7 +56,7 @@ it('gets the same records as single messages (seeded)', () => {
       const whole = { ...source, body, bodyEnd: body.length }
       expect(log.store.log.append(whole, tailIn(log))).toBe(AppendOutcome.APPENDED)
     }
-    for (let at = 0; at < bodies.length; ) {
+    for (let at = 0; at < bodies.length;) {
       const count = series.append(source, tailIn(together), bodies, at)
       seriesCount += count
       // The segment ends here.

@@ -45,7 +45,7 @@ function units(disk: MemoryDisk, from = 0): number[] {
   const target = Buffer.alloc(LOCATION.fileBytes)
   const unit = createConsumeQueueUnit()
   const found: number[] = []
-  for (let offset = from; ; ) {
+  for (let offset = from; ;) {
     const count = queue.readUnits(offset, target, target.length)
     for (let index = 0; index < count; index += 1) {
       readConsumeQueueUnit(target, index * CONSUME_QUEUE_UNIT_BYTES, unit)

@@ -403,7 +403,7 @@ describe('a look-up by time', () => {
       stepped.append({ body: 'x'.repeat(150) })
       if (index % 4 === 0) {
         // The next messages are stored at a different time.
-        for (const until = Date.now() + 2; Date.now() < until; );
+        for (const until = Date.now() + 2; Date.now() < until;);
       }
     }
     stepped.reput()

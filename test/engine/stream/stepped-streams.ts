@@ -82,7 +82,7 @@ export class SteppedStreams {
 
   /** @returns whether the work is complete */
   step(steps: Steps): boolean {
-    for (let step = steps.next(); step.done !== true; ) {
+    for (let step = steps.next(); step.done !== true;) {
       try {
         if (step.value !== undefined) this.#perform(step.value)
         return false

@@ -222,7 +222,7 @@ describe('a store of RocketMQ', () => {
     const timer = new TimerFiles(place, { endOffset: 0, queueOffsetOf: () => undefined })
     timer.log.write()
     const record = createTimerRecord()
-    for (let position = 0; from.log.read(position, record) === true; ) {
+    for (let position = 0; from.log.read(position, record) === true;) {
       timer.wheel.enter(record, timer.log.append(record))
       position += TIMER_RECORD_BYTES
     }

@@ -47,7 +47,7 @@ class Simulation {
 
   /** Enters, loads and delivers until nothing more is due. */
   run(): void {
-    for (let isDone = false; !isDone; ) {
+    for (let isDone = false; !isDone;) {
       isDone = this.#enterAll()
       while (this.#slots.load(this.nowMs, 50) === LoadStep.MORE) isDone = false
       if (this.#deliverAll()) isDone = false

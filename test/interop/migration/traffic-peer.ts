@@ -68,7 +68,7 @@ async function whenReceived(bodies: readonly string[]): Promise<void> {
 }
 
 console.log('started')
-for (let round = 0; ; ) {
+for (let round = 0; ;) {
   if (isEnding) break
   await send('plain', (body) => producer.send({ topic, body }))
   if (!isRoundWanted) continue

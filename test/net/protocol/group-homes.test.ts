@@ -90,7 +90,7 @@ class Cluster {
 
   /** Nobody looks at the topic meanwhile. */
   pass(ms: number): void {
-    for (const endMs = this.nowMs + ms; this.nowMs < endMs; ) {
+    for (const endMs = this.nowMs + ms; this.nowMs < endMs;) {
       this.nowMs += TICK_MS
       for (const broker of this.running) this.#callRoll(broker)
     }

@@ -9,7 +9,7 @@ test("buckets are those of Guava's Hashing.consistentHash", () => {
 
 test('the words of the state multiply like one number of 64 bits', () => {
   const reference = (key: number, bucketCount: number) => {
-    for (let state = BigInt(key), bucket = 0; ; ) {
+    for (let state = BigInt(key), bucket = 0; ;) {
       state = BigInt.asUintN(64, state * 2_862_933_555_777_941_757n + 1n)
       const next = Math.trunc((bucket + 1) / (((Number(state >> 33n) + 1) | 0) / 2 ** 31))
       if (next < 0 || next >= bucketCount) return bucket

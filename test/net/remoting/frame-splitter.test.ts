@@ -99,7 +99,7 @@ test.each([1, 2, 3, 4, 5])('random pieces with frames held at random (seed %i)',
     const sink = new Collector()
     sink.holds = () => random.below(3) === 0
     const splitter = new FrameSplitter(sink, FRAME_BYTES_MAX)
-    for (let at = 0; at < STREAM.length; ) {
+    for (let at = 0; at < STREAM.length;) {
       const next = at + 1 + random.below(random.pick([2, 40, STREAM.length]))
       feed(splitter, [STREAM.subarray(at, next)])
       at = next
@@ -227,7 +227,7 @@ test.each([1, 2, 3])('the body of an oversized frame is skipped, unbuffered (see
     const onOversized = (head: RawFrame, frameBytes: number): boolean =>
       !sink.holds() && sink.frames.push(`${head.bodyEnd - head.frameStart} of ${frameBytes}`) > 0
     const splitter = new FrameSplitter({ onFrame: (one) => sink.onFrame(one), onOversized }, 1000)
-    for (let at = 0; at < stream.length; ) {
+    for (let at = 0; at < stream.length;) {
       const piece = stream.subarray(at, at + 1 + random.below(pieceBytesMax))
       splitter.feed(piece, piece.length)
       while (splitter.held) splitter.retry()

@@ -139,7 +139,7 @@ describe('iteration', () => {
         if (seen.length === total) return
       }
     })()
-    for (let index = 0; index < total; ) {
+    for (let index = 0; index < total;) {
       const burst = Math.min(1 + random.below(5), total - index)
       for (let count = 0; count < burst; count += 1, index += 1) {
         void store.append({ topic: 'T', body: Buffer.from(String(index)) })

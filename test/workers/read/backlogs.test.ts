@@ -124,7 +124,7 @@ class Backlog {
 
   async consume(found: number[] = [], countMax = 32, filter?: MessageFilter): Promise<number[]> {
     const end = this.stepped.store.tails.tail('T', 0).nextQueueOffset
-    for (let offset = 0; offset < end; ) offset = await this.pull(offset, found, countMax, filter)
+    for (let offset = 0; offset < end;) offset = await this.pull(offset, found, countMax, filter)
     return found
   }
 
@@ -285,7 +285,7 @@ it('serves groups with different filters and speeds, across evictions (seeded)',
   const read = async (tag: string): Promise<void> => {
     const found: number[] = []
     const filter = tag === '*' ? undefined : tagFilter(tag)
-    for (let offset = 0; offset < COUNT; ) {
+    for (let offset = 0; offset < COUNT;) {
       offset = await backlog.pull(offset, found, 1 + random.below(40), filter)
       for (let count = random.below(3); count >= 0; count -= 1) await nextTick()
       if (random.below(30) === 0) backlog.evict()

@@ -43,7 +43,7 @@ test('is read with the same result as by Java', async () => {
     expect(store.maxQueueOffset(TOPIC, queueId)).toBe(maxOffset)
     const found: (readonly [number, number, number])[] = []
     let messageCount = 0
-    for (let queueOffset = minOffset; queueOffset < maxOffset; ) {
+    for (let queueOffset = minOffset; queueOffset < maxOffset;) {
       const page = await store.read(TOPIC, queueId, { queueOffset, messageCountMax: 32 })
       const records = [...messagesIn(page.records)]
       for (const one of records) found.push([one.queueOffset, one.physicalOffset, one.totalBytes])

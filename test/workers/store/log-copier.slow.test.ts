@@ -71,7 +71,7 @@ class Copy {
   async follow(master: ThreadedStore, random: SeededRandom, pieceBytesMax: number): Promise<void> {
     while (this.copier.receivedOffset < master.log.writtenOffset) {
       const bytes = readLog(master, this.copier.receivedOffset)
-      for (let at = 0; at < bytes.length; ) {
+      for (let at = 0; at < bytes.length;) {
         const end = at + 1 + random.below(pieceBytesMax)
         this.#canAdd = this.copier.add(bytes.subarray(at, end))
         // As the next read of a socket does.

@@ -187,7 +187,7 @@ class Run {
     return this.bucket.start(async (connect) => {
       let uploader = this.#uploader(connect(), broker)
       let rejectedCount = 0
-      for (let at = 0; at < broker.ends.length; ) {
+      for (let at = 0; at < broker.ends.length;) {
         try {
           await round(uploader, broker, epoch, [broker.ends[at]!, broker.ends.at(-1)!])
           at += 1

@@ -35,7 +35,7 @@ export class DraftFile {
   }
 
   async append(bytes: Buffer): Promise<void> {
-    for (let at = 0; at < bytes.length; ) at += (await this.#file.write(bytes, at)).bytesWritten
+    for (let at = 0; at < bytes.length;) at += (await this.#file.write(bytes, at)).bytesWritten
     this.#dirtyBytes += bytes.length
     if (this.#dirtyBytes < DIRTY_BYTES_MAX) return
     await this.#file.datasync()

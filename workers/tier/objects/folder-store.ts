@@ -63,7 +63,7 @@ export class FolderStore implements ObjectStore {
       throw unavailable(action, error)
     })
     try {
-      for (let spare: Buffer | undefined; reader.remainingBytes > 0; ) {
+      for (let spare: Buffer | undefined; reader.remainingBytes > 0;) {
         const { bytes }: Part = await reader.next(WRITE_BYTES, spare)
         await this.#run('writing', key, () => draft.append(bytes))
         spare = bytes
@@ -167,7 +167,7 @@ async function fill(
 ): Promise<boolean> {
   let position = start
   for (const target of targets) {
-    for (let at = 0; at < target.length; ) {
+    for (let at = 0; at < target.length;) {
       const { bytesRead } = await file.read(target, at, target.length - at, position)
       if (bytesRead === 0) return false
       at += bytesRead

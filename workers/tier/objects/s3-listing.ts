@@ -37,7 +37,7 @@ export async function* entriesOf(
   folder: string,
 ): AsyncIterable<{ key: string; xml: string }> {
   const prefix = client.prefix + folder
-  for (let query: Listing['query'] | undefined = listing.query; query !== undefined; ) {
+  for (let query: Listing['query'] | undefined = listing.query; query !== undefined;) {
     const page: Page = await client.send(
       { method: 'GET', key: folder, isListing: true, query, accepts: listing.accepts },
       (response) =>

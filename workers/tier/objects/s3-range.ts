@@ -49,7 +49,7 @@ function scatterInto(targets: readonly Uint8Array[]): BodySink {
   let index = 0
   let at = 0
   return (chunk) => {
-    for (let from = 0; from < chunk.length; ) {
+    for (let from = 0; from < chunk.length;) {
       const target = buffers[index]
       if (target === undefined) return
       const copiedBytes = Math.min(chunk.length - from, target.length - at)

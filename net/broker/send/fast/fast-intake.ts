@@ -34,7 +34,7 @@ export class FastIntake implements SendIntake {
     if (!this.#isOpen) return start
     const state = connectionState(sender)
     let at = start
-    for (let lookups = 0; lookups < LOOKUPS_MAX && !backlog.isFull(state.waitingBytes); ) {
+    for (let lookups = 0; lookups < LOOKUPS_MAX && !backlog.isFull(state.waitingBytes);) {
       const next = fast.take(buffer, at, end, sender, durability.isWaitedFor)
       const hasTaken = next > at
       at = next

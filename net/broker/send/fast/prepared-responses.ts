@@ -76,7 +76,7 @@ export class PreparedResponses {
   take(range: PreparedRange): RemotingCommand[] {
     const buffer = this.#bytes
     const responses: RemotingCommand[] = []
-    for (let at = range.preparedStart; at < range.preparedStart + range.preparedBytes; ) {
+    for (let at = range.preparedStart; at < range.preparedStart + range.preparedBytes;) {
       const end = at + I32_BYTES + buffer.readInt32BE(at)
       const serializeType = serializeTypeOf(buffer.readUInt32BE(at + HEADER_WORD_AT))
       const header = { frameStart: at, headerStart: at + HEADER_AT, headerEnd: end, bodyEnd: end }

@@ -170,7 +170,7 @@ async function* readRange(
     yield { ...range, ...nothing, status: 'FOUND', isFirst: true, isLast }
     return
   }
-  for (let offset = start; !isLast; ) {
+  for (let offset = start; !isLast;) {
     const count = Math.min(PAGE_COUNT, end - offset)
     const page = await admin.messages.read(queue, offset, count, options)
     const isFirst = offset === start

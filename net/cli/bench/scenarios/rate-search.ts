@@ -62,7 +62,7 @@ export async function* searchRates(
     const ladder = [...new Set(LADDER_SHARES.map(levelAt))]
     let held = lowest - 1
     let failed = highest + 1
-    for (let stride = 1; failed - held > 1; ) {
+    for (let stride = 1; failed - held > 1;) {
       if (ladder.length === 0) stride *= 2
       const climbed = ladder.shift() ?? Math.min(held + stride, highest)
       const level = failed > highest ? climbed : Math.floor((held + failed) / 2)

@@ -122,7 +122,7 @@ function writeProperty(to: usize, tag: u32, field: i32): usize {
 function writeKeys(to: usize): usize {
   const keys = valueOf(layout.FIELD_KEYS)
   const end = startOf(keys) + lengthOf(keys)
-  for (let at = startOf(keys); at < end; ) {
+  for (let at = startOf(keys); at < end;) {
     const keyEnd = findByte(at, end, KEY_SEPARATOR)
     if (keyEnd > at) to = writeBytes(to, tags.KEY, at, keyEnd - at)
     at = keyEnd + 1

@@ -37,7 +37,7 @@ function writeAddressV6(to: usize, address: usize): usize {
   }
   store<u8>(to++, OPENING_BRACKET)
   if (gapStart === address) store<u8>(to++, COLON)
-  for (let at = address; at < end; ) {
+  for (let at = address; at < end;) {
     const isGap = at === gapStart
     if (!isGap) to = writeGroup(to, read16(at) & 0xffff)
     at += isGap ? gapBytes : 2

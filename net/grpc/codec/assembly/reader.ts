@@ -104,7 +104,7 @@ export function readText(end: usize): u64 {
 export function readWord(end: usize): u64 {
   const text = readText(end)
   const textEnd = startOf(text) + lengthOf(text)
-  for (let next = startOf(text); next < textEnd; ) {
+  for (let next = startOf(text); next < textEnd;) {
     const byte = <u32>load<u8>(next)
     const point = byte < DELETE ? byte : readCharacter(next)
     if (!isSpace(point)) return text

@@ -282,7 +282,7 @@ class Faults implements Capability {
   /** The limit counts responses of the master, so the time in which it does not run is free. */
   async #whenHandedOver(full: Member): Promise<void> {
     const { findings } = this.#world
-    for (let count = 0; (await this.#group.term()).master === full; ) {
+    for (let count = 0; (await this.#group.term()).master === full;) {
       const result = await attempt(() => this.#world.sendToScratch(full))
       count += 1
       if (count > FULL_SEND_COUNT_MAX) {

@@ -206,7 +206,7 @@ class ScheduledMessages implements Capability {
     const ids = new Set<string>()
     const range = { beginTimestamp: Date.now() + DISTANT_MS / 2, maxNum: 1000 }
     const code = RequestCode.LIST_WAITING_MESSAGES
-    for (let fields: typeof range & { position?: string } = range; ; ) {
+    for (let fields: typeof range & { position?: string } = range; ;) {
       const { body } = await this.#world.ask(member, code, fields, { credentials: ADMIN })
       const { messages, next } = decodeBody(WaitingMessages, body)
       for (const { keys } of messages) ids.add(keys)

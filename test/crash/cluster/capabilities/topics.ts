@@ -188,7 +188,7 @@ export async function whenDelivered(world: World, kind: string): Promise<void> {
 async function readQueue(world: World, member: Member, topic: string, range: QueueRange) {
   const { queueId } = range
   const messages: StoredMessage[] = []
-  for (let queueOffset = range.minOffset; queueOffset < range.maxOffset; ) {
+  for (let queueOffset = range.minOffset; queueOffset < range.maxOffset;) {
     const pulled = await world.pull(member, topic, { queueId, queueOffset })
     messages.push(...pulled.messages)
     if (pulled.next === queueOffset) break

@@ -34,7 +34,7 @@ const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms))
 async function readAll(pair: BrokerPair, member: string): Promise<readonly StoredMessage[]> {
   const found: StoredMessage[] = []
   for (let queueId = 0; queueId < QUEUE_COUNT; queueId += 1) {
-    for (let queueOffset = 0; ; ) {
+    for (let queueOffset = 0; ;) {
       const fields = pullFields('T', { queueId, queueOffset })
       const { code, body } = await pair.ask(member, PULL_MESSAGE, fields)
       const messages = code === 0 ? [...messagesIn(body)] : []

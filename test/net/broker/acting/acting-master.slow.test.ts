@@ -136,7 +136,7 @@ async function bodiesAt(pair: BrokerPair, address: string): Promise<readonly str
   const bodies: string[] = []
   for (let queueId = 0; queueId < QUEUES; queueId += 1) {
     const { body } = await pair.ask(address, PULL_MESSAGE, pullFields('T', { queueId }))
-    for (let at = 0; at < body.length; ) {
+    for (let at = 0; at < body.length;) {
       const message = decodeMessage(body.subarray(at))
       bodies.push(message.body.toString())
       at += body.readInt32BE(at)

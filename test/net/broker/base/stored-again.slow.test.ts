@@ -44,7 +44,7 @@ async function send(running: RunningStandalone, topic: string, size: number, mor
 /** Tries sizes up to `tooLarge`. @returns the accepted ones, the largest last */
 async function bisect<T>(tooLarge: number, attempt: (size: number) => Promise<T | undefined>) {
   const accepted: { size: number; sent: T }[] = []
-  for (let low = tooLarge - 2_048, high = tooLarge; high - low > 1; ) {
+  for (let low = tooLarge - 2_048, high = tooLarge; high - low > 1;) {
     const size = (low + high) >> 1
     const sent = await attempt(size)
     if (sent === undefined) high = size

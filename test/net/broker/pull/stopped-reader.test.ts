@@ -58,7 +58,7 @@ async function stoppedPeer(running: RunningStandalone): Promise<RawPeer> {
   const oldest = running.server.broker.store.log.segments.first
   await until(() => (oldest?.references ?? 0) > 1)
   // Until the system's buffers are full: then what is lent out stays as it is.
-  for (let before = -1; before !== oldest?.references; ) {
+  for (let before = -1; before !== oldest?.references;) {
     before = oldest?.references ?? 0
     await new Promise((resolve) => setTimeout(resolve, 200))
   }

@@ -18,7 +18,7 @@ function frame(offset: number, body: Buffer): Buffer {
 /** The bytes in pieces of random length. */
 function pieces(bytes: Buffer, random: SeededRandom): Buffer[] {
   const found: Buffer[] = []
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const end = Math.min(bytes.length, at + 1 + random.below(20))
     found.push(bytes.subarray(at, end))
     at = end

@@ -144,7 +144,7 @@ async function readRecords(broker: CaptureBroker, topics: readonly string[]) {
 
 async function readQueue({ admin }: CaptureBroker, queue: MessageQueue, options: ReadOptions) {
   const messages: StoredMessage[] = []
-  for (let offset = 0; ; ) {
+  for (let offset = 0; ;) {
     const page = await admin.messages.read(queue, offset, undefined, options)
     messages.push(...page.messages)
     offset = page.nextOffset

@@ -90,7 +90,7 @@ export function loadCapture(name: string): Capture {
     gunzipSync(readFileSync(join(CAPTURE_FOLDER, `${name}.${suffix}.gz`)))
   const bytes = read('frames')
   const requests: CapturedRequest[] = []
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const start = at + 1
     const end = start + frameBytesAt(bytes, start)
     requests.push({ connection: bytes.readUInt8(at), ...parseFrame(bytes.subarray(start, end)) })

@@ -115,7 +115,7 @@ function editJson(header: Buffer, name: string, value: string): Buffer {
 function parseBinary(header: Buffer): Header {
   const fieldsLengthAt = fieldsLengthAtOf(header)
   const fields = new Map<string, string>()
-  for (let at = fieldsLengthAt + WORD_BYTES; at < header.length; ) {
+  for (let at = fieldsLengthAt + WORD_BYTES; at < header.length;) {
     const nameEnd = at + NAME_LENGTH_BYTES + header.readUInt16BE(at)
     const valueEnd = nameEnd + WORD_BYTES + header.readUInt32BE(nameEnd)
     const name = header.toString('utf8', at + NAME_LENGTH_BYTES, nameEnd)

@@ -69,7 +69,7 @@ export async function tieredBroker(more: StoreOptions = {}) {
       const messages = []
       await whenBuilt(engine())
       const endOffset = engine().maxQueueOffset(topic, 0)
-      for (let queueOffset = engine().minQueueOffset(topic, 0); queueOffset < endOffset; ) {
+      for (let queueOffset = engine().minQueueOffset(topic, 0); queueOffset < endOffset;) {
         const request = pullFields(topic, { queueOffset, ...fields })
         const response = await running.ask(RequestCode.PULL_MESSAGE, request)
         if (!response.extFields.has('nextBeginOffset')) throw new Error(response.remark)

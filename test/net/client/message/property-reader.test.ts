@@ -51,7 +51,7 @@ test('agrees with the codec on bytes of any kind', () => {
     Array.from({ length: 20_000 }, () => alphabet[random.below(alphabet.length)]!),
   )
   const reader = new PropertyReader(buffer)
-  for (let start = 0; start < buffer.length; ) {
+  for (let start = 0; start < buffer.length;) {
     const end = Math.min(buffer.length, start + random.below(24))
     expect([...reader.read(start, end)]).toEqual([...decodeProperties(buffer, start, end)])
     start = end + 1

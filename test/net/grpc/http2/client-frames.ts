@@ -58,7 +58,7 @@ export function headers(streamId: number, fields = REQUEST_FIELDS, flags = 0): B
 /** The whole frames at the start of `bytes`. */
 export function framesOf(bytes: Buffer): SentFrame[] {
   const frames: SentFrame[] = []
-  for (let at = 0; at + 9 <= bytes.length; ) {
+  for (let at = 0; at + 9 <= bytes.length;) {
     const end = at + 9 + bytes.readUIntBE(at, 3)
     if (end > bytes.length) break
     const [type, flags, streamId] = [bytes[at + 3]!, bytes[at + 4]!, bytes.readUInt32BE(at + 5)]

@@ -50,7 +50,7 @@ async function writeLightQueues(running: RunningShards): Promise<void> {
     parentTopic: 'Chats',
     liteTopics: ['ann'],
   })
-  for (let count = 0; count < CONSUMED_COUNT; ) {
+  for (let count = 0; count < CONSUMED_COUNT;) {
     for (const message of await consumer.receive({ countMax: 1 })) {
       await consumer.ack(message)
       count += 1

@@ -92,7 +92,7 @@ export function takeRequests(at: usize, end: usize, host: usize, hostBytes: usiz
   setSender(host, hostBytes)
   store<i32>(state, STOP_END, CALL_STOP)
   const groupSize = isGuarded ? REQUEST_COUNT : 1
-  for (let taken = groupSize; taken === groupSize; ) {
+  for (let taken = groupSize; taken === groupSize;) {
     let count = scanGroup(at, end, groupSize)
     if (isGuarded && count > 0) count = checkRequests(requests, count, host, hostBytes)
     for (taken = 0; taken < count && take(requests + taken * REQUEST_BYTES); taken += 1) {

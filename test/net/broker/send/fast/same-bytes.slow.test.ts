@@ -98,7 +98,7 @@ async function receive(broker: WiredBroker, frames: readonly Buffer[], random: S
   const unfinished = start + random.below(frames[0]!.length)
   expect(transport.intake!.takeBurst(memory.bytes, start, unfinished, connection)).toBe(start)
   let declined = 0
-  for (let at = start; at < end; ) {
+  for (let at = start; at < end;) {
     at = transport.intake!.takeBurst(memory.bytes, at, end, connection)
     if (at === end) break
     const frame = memory.bytes.subarray(at, at + 4 + memory.bytes.readInt32BE(at))
