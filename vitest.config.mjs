@@ -30,12 +30,6 @@ const CHEAP_COLLECTIONS = [
   '--min-semi-space-size=16',
 ]
 
-/**
- * Optimizing code that runs only for a moment costs more than it saves. Later versions of V8 lack
- * this flag.
- */
-const LATE_OPTIMIZATION = process.versions.v8.startsWith('11.') ? ['--interrupt-budget=400000'] : []
-
 /** Small files with long tests. Without the times of an earlier run, small files start last. */
 const STARTING_FIRST = [
   /interop\/(conformance\/|grpc\/|our-client\/|acting|pop-store|store-exch)/,
@@ -74,44 +68,11 @@ const unit = {
   ...SHARED_PROCESSES,
   exclude: ['interop/**', 'crash/**', 'hosts/**', 'portable/**', SLOW],
   env: LOOPBACK_ONLY,
-  execArgv: [...CHEAP_COLLECTIONS, ...LATE_OPTIMIZATION],
+  execArgv: CHEAP_COLLECTIONS,
   setupFiles: [...THREADS, 'dist/test/helpers/buffer-equality.js'],
   expect: { poll: { ...shared.expect.poll, interval: 10 } },
   maxWorkers: WAITING_WORKERS + 1,
 }
-
-/** The unit tests that depend most on the version of Node: folders and files in `test/`. */
-const RUNTIME_TESTS = [
-  // Mappings, koffi and WebAssembly
-  'engine/file',
-  'engine/simd',
-  'engine/base/realms',
-  'net/broker/send/fast/fast-sends',
-  // Threads
-  'workers/store/threaded-store',
-  'workers/threads/reused-threads',
-  'workers/store/failures',
-  'workers/read/query-pool',
-  'workers/read/loader',
-  'net/web',
-  // Compression
-  'net/client/message/zstd',
-  'net/client/message/compress',
-  'net/client/message/decompress',
-  // Sockets, TLS and HTTP/2
-  'net/remoting/remoting-server',
-  'net/remoting/remoting-client',
-  'net/remoting/connection-output',
-  'net/remoting/backpressure',
-  'net/remoting/host-lookup',
-  'net/remoting/tls',
-  'net/broker/network',
-  'net/grpc/transport',
-  'net/grpc/self-signed',
-  // From a producer to a consumer, and through a restart
-  'net/client/producer/delivery-time',
-  'net/standalone/restart',
-]
 
 /** The unit tests of everything in a broker that reads the log. */
 const READER_TESTS = ['pull', 'pop', 'timer', 'schedule', 'transaction', 'query'].map(
@@ -163,8 +124,6 @@ export default defineConfig({
     sequence: { sequencer: LongFilesFirst },
     projects: [
       { test: { ...unit, name: 'unit', include: ['**/*.test.js'] } },
-      // For a second version of Node.
-      { test: { ...unit, name: 'runtime', include: RUNTIME_TESTS.map(patternOf) } },
       {
         // The readers of the log, on a slow and failing source of segments. Runs with the slow
         // tests.

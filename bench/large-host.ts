@@ -18,7 +18,7 @@ Object.assign(fs, {
   existsSync: (path: string) => LIMIT_FILE.test(path) || existsSync(path),
   readFileSync(path: string, encoding?: BufferEncoding) {
     if (LIMIT_FILE.test(path)) return `${limitBytes || 'max'}\n`
-    const content = readFileSync(path, encoding)
+    const content = encoding ? readFileSync(path, encoding) : readFileSync(path)
     if (path !== '/proc/self/status' || typeof content !== 'string') return content
     return content.replace(/(?<=Cpus_allowed_list:\t).*/, `0-${CORE_COUNT - 1}`)
   },

@@ -4,7 +4,7 @@
 #
 # docs/deployment.md shows how to run it.
 
-FROM node:24-bookworm-slim AS build
+FROM node:26-bookworm-slim AS build
 WORKDIR /src
 COPY . .
 # `npm install` of the package would ignore the lock file, and take the newest dependencies.

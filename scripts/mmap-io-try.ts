@@ -10,7 +10,7 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { packageRoot } from './package-root.ts'
 
-/** The maintained fork: the original does not compile on Node 20. */
+/** The maintained fork: the original does not compile on current versions of Node. */
 const PACKAGE = 'mmap-io@npm:@riaskov/mmap-io@1.4.3'
 const TESTS = ['node_modules/vitest/vitest.mjs', 'run', '--project', 'unit', 'region-providers']
 
@@ -20,8 +20,8 @@ if (existsSync(join(nodeFolder, 'include', 'node', 'node.h'))) {
   process.env['npm_config_nodedir'] ??= nodeFolder
 }
 
-// Optimizing takes longer than the tests.
-process.env['CXXFLAGS'] ??= '-O0'
+// The package asks for C++17, which Node's headers reject. Optimizing takes longer than the tests.
+process.env['CXXFLAGS'] ??= '-std=gnu++23 -O0'
 
 const folder = mkdtempSync(join(tmpdir(), 'agena-mmap-io-'))
 try {

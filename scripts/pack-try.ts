@@ -2,15 +2,13 @@
  * Tests the package as a user gets it. `npm run check:pack` packs it, installs the tarball with
  * production dependencies in an empty folder, and runs, type-checks and imports it there.
  * Prints one line for each check, then `pack: N passed, N failed`. Arguments select the checks
- * whose names contain one of them. `--also-node=PATH/node` runs the installed package with that
- * Node too. `--usual` leaves out the rare ways to use it, which take longest.
+ * whose names contain one of them. `--usual` leaves out the rare ways to use it, which take longest.
  */
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
-import { delimiter, dirname, join, resolve } from 'node:path'
+import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { checkBundle } from './pack-try/bundle-check.ts'
-import { run } from './pack-try/child.ts'
 import { checkBenchmark, checkCommand, checkStandalone } from './pack-try/command-check.ts'
 import { checkGitInstall } from './pack-try/git-check.ts'
 import {
@@ -26,8 +24,11 @@ import { checkGuides, checkJest } from './pack-try/runner-check.ts'
 
 type Check = readonly [name: string, check: (folder: string) => Promise<void>]
 
-/** The checks whose outcome depends on the version of Node. */
-const RUNTIME_CHECKS: readonly Check[] = [
+const USUAL_CHECKS: readonly Check[] = [
+  ['agena --version', checkCommand],
+  ['an installation without koffi', checkWithoutKoffi],
+  ['links between its pages', checkLinks],
+  ['references between its modules', checkModules],
   ['agena standalone', checkStandalone],
   ['agena bench run', checkBenchmark],
   ['ES module project', checkModuleProject],
@@ -37,20 +38,13 @@ const RUNTIME_CHECKS: readonly Check[] = [
   ['a broker under Jest', checkJest],
   ['the guides with vitest, node:test and prom-client', checkGuides],
 ]
-const USUAL_CHECKS: readonly Check[] = [
-  ['agena --version', checkCommand],
-  ['an installation without koffi', checkWithoutKoffi],
-  ['links between its pages', checkLinks],
-  ['references between its modules', checkModules],
-  ...RUNTIME_CHECKS,
-]
 const RARE_CHECKS: readonly Check[] = [
   ['CommonJS project with TypeScript 5', checkOlderProject],
   ['installation from the repository', checkGitInstall],
 ]
 
 const { values, positionals: parts } = parseArgs({
-  options: { 'also-node': { type: 'string' }, usual: { type: 'boolean' } },
+  options: { usual: { type: 'boolean' } },
   allowPositionals: true,
 })
 
@@ -67,24 +61,14 @@ async function tryPackage(root: string): Promise<boolean> {
     return false
   }
   const checks = values.usual === true ? USUAL_CHECKS : [...USUAL_CHECKS, ...RARE_CHECKS]
-  const outcomes = [true, ...(await checkWith(process.execPath, checks, root))]
-  const other = values['also-node']
-  if (other !== undefined) outcomes.push(...(await checkWith(resolve(other), RUNTIME_CHECKS, root)))
+  const outcomes = [true]
+  for (const [name, check] of checks) {
+    if (parts.length > 0 && !parts.some((part) => name.includes(part))) continue
+    outcomes.push(await attempt(name, () => check(root)))
+  }
   const failedCount = outcomes.filter((isPassed) => !isPassed).length
   console.log(`pack: ${outcomes.length - failedCount} passed, ${failedCount} failed`)
   return failedCount === 0
-}
-
-/** Runs the selected checks with this program as `node`. @returns whether each has passed */
-async function checkWith(node: string, checks: readonly Check[], root: string): Promise<boolean[]> {
-  const version = (await run(node, ['--version'], root)).trim()
-  process.env['PATH'] = `${dirname(node)}${delimiter}${process.env['PATH']}`
-  const outcomes: boolean[] = []
-  for (const [name, check] of checks) {
-    if (parts.length > 0 && !parts.some((part) => name.includes(part))) continue
-    outcomes.push(await attempt(`${name} (Node ${version})`, () => check(root)))
-  }
-  return outcomes
 }
 
 async function attempt(name: string, check: () => Promise<void>): Promise<boolean> {

@@ -15,7 +15,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: ${{ inputs.minutes }}
     container:
-      image: node:20-bookworm
+      image: node:26-bookworm
       options: --privileged --init --volume /dev:/dev
     steps:
       - uses: actions/checkout@v7
@@ -26,6 +26,6 @@ jobs:
       - uses: mamba-org/setup-micromamba@v3
         with:
           environment-name: tests
-          create-args: openjdk=17 maven python=3.11 pip go minio-server kubernetes-helm actionlint
+          create-args: openjdk=25 maven python=3.15 pip go minio-server kubernetes-helm actionlint
       - run: ${{ inputs.command }}
         shell: bash -el {0}

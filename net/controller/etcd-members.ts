@@ -35,8 +35,7 @@ export interface EtcdRequest {
 
 /** The cluster's decision: any other member would respond in the same way. */
 export type EtcdResponse<T> =
-  | { readonly isOk: true; readonly body: T }
-  | { readonly isOk: false; readonly reason: string }
+  { readonly isOk: true; readonly body: T } | { readonly isOk: false; readonly reason: string }
 
 interface Attempt<T> {
   readonly member: number
@@ -71,7 +70,7 @@ export class EtcdMembers {
   async post<T>(request: EtcdRequest): Promise<EtcdResponse<T>> {
     const first = this.#preferred
     const pending = new Map<number, Promise<Attempt<T>>>()
-    for (let turn = 0; performance.now() < request.deadlineMs; ) {
+    for (let turn = 0; performance.now() < request.deadlineMs;) {
       const next = (first + turn) % this.#urls.length
       if (!pending.has(next)) pending.set(next, this.#attempt(next, request))
       const waitMs = Math.min(request.hedgeMs, request.deadlineMs - performance.now())

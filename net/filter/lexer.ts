@@ -22,13 +22,7 @@ const SYMBOLS = ['<>', '>=', '<=', '=', '>', '<', '(', ')', ',', '+', '-'] as co
 
 export type ReservedWord = (typeof RESERVED)[number]
 export type TokenKind =
-  | ReservedWord
-  | (typeof SYMBOLS)[number]
-  | 'INTEGER'
-  | 'FLOAT'
-  | 'STRING'
-  | 'NAME'
-  | 'END'
+  ReservedWord | (typeof SYMBOLS)[number] | 'INTEGER' | 'FLOAT' | 'STRING' | 'NAME' | 'END'
 
 export interface Token {
   readonly kind: TokenKind

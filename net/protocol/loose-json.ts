@@ -18,13 +18,7 @@ import { ProtocolError } from './errors.ts'
 import { mentionsSecret } from './secrets.ts'
 
 export type LooseValue =
-  | null
-  | boolean
-  | number
-  | string
-  | LooseValue[]
-  | LooseObject
-  | Map<LooseValue, LooseValue>
+  null | boolean | number | string | LooseValue[] | LooseObject | Map<LooseValue, LooseValue>
 
 export interface LooseObject {
   [name: string]: LooseValue

@@ -40,7 +40,8 @@ export function readIntoBuffer(accepted: Socket, onread: OnReadOpts): Socket | u
 }
 
 export function attachHandle(handle: DetachedHandle, options: { onread: OnReadOpts }): Socket {
-  return new Socket({ ...options, handle } as SocketConstructorOpts)
+  // Node's types know only the handles of bound sockets.
+  return new Socket({ ...options, handle } as unknown as SocketConstructorOpts)
 }
 
 /** Destroys an open socket, and keeps its connection for another thread. */

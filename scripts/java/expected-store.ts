@@ -25,8 +25,7 @@ export const specialFixtureNames = ['whole-batches', 'timed'] as const
 export const foreignFixtureNames = ['rocksdb'] as const
 
 export type StoreFixtureName =
-  | (typeof storeFixtureNames)[number]
-  | (typeof specialFixtureNames)[number]
+  (typeof storeFixtureNames)[number] | (typeof specialFixtureNames)[number]
 
 /** A message as Java decodes it. Its 64-bit numbers are safe integers. */
 export interface ExpectedMessage {

@@ -49,7 +49,9 @@ test('the tutorial bills every order', { timeout: 240_000 }, async (context) => 
 
   const cluster = await serveUntilShown(host, next(), PATIENCE)
   // A kill would leave its etcd running.
-  context.onTestFinished(async () => void (await cluster.stop()))
+  context.onTestFinished(async () => {
+    await cluster.stop()
+  })
   await expectShown(host, next())
   const billing = await serveUntilShown(host, next())
 

@@ -36,7 +36,7 @@ describeAgenaAlone('a blocked consumer', () => {
     await client.introduce(settings).next('settings')
     const status = async (...words: string[]) =>
       (await suite.admin('consumerStatus', '-g', 'G-grpc', ...words)).stdout
-    await expect.poll(status, { timeout: CONSUME_TIMEOUT_MS }).toContain('Rebalance OK')
+    await expect.poll(() => status(), { timeout: CONSUME_TIMEOUT_MS }).toContain('Rebalance OK')
     expect(await status('-i', client.clientId)).toMatch(/Topic: Orders .* SubExpression: \*/)
   })
 })

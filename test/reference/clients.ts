@@ -95,7 +95,11 @@ function drivenClient(
         (await listener(body)) ? 'SUCCESS' : 'FAILURE',
       )
       await ask('startPushConsumer', { ...connection, ...group })
-      return { [Symbol.asyncDispose]: async () => void (await ask('close', {})) }
+      return {
+        [Symbol.asyncDispose]: async () => {
+          await ask('close', {})
+        },
+      }
     },
     as: async (user) => drivenClient(driver, { ...connection, ...credentialsOf(user) }, sendOf),
   }

@@ -18,34 +18,21 @@ interface Act {
   readonly exitCode?: number
 }
 
-/** Reports the version that replaces VERSION, and marks the programs that it runs with it. */
-const OTHER_NODE = `#!/bin/sh
-[ "$1" = --version ] && echo vVERSION.0 || PLACE=@VERSION exec ${process.execPath} "$@"`
-
 const AS_NEWCOMER = '#!/bin/sh\nPLACE=@newcomer "$@"'
 
 /**
- * The fake npm looks up the act of the script and writes its report to `--outputFile.json`. It runs
- * on the first Node in PATH, like the real one; on Node 24 the acts are called `SCRIPT@24`, and
- * for a single file `SCRIPT FILE`. An act without a version serves all versions.
+ * The fake npm looks up the act of the script and writes its report to `--outputFile.json`. For a
+ * newcomer the acts are called `SCRIPT@newcomer`, and for a single file `SCRIPT FILE`.
  */
 const NPM = `
-const { mkdirSync, writeFileSync } = require('node:fs')
+const { writeFileSync } = require('node:fs')
 const words = process.argv.slice(2)
 const script = words.find((word) => !word.startsWith('-') && word !== 'run')
 const file = words.filter((word) => word.endsWith('.test.js') && !word.startsWith('-'))
-const second = words.some((word) => word.startsWith('--also-node=')) ? ['with a second Node'] : []
 const usual = words.filter((word) => word === '--usual')
 const acts = JSON.parse(process.env.ACTS)
-const actAt = (place) => acts[[script + place, ...file, ...second, ...usual].join(' ')]
+const actAt = (place) => acts[[script + place, ...file, ...usual].join(' ')]
 const act = actAt(process.env.PLACE ?? '') ?? actAt('') ?? { print: '1 passed, 0 failed' }
-if (script === 'install' && !act.exitCode) {
-  const [name, version] = words.at(-1).split('@')
-  const bin = words[2] + '/node_modules/' + name + '/bin'
-  mkdirSync(bin, { recursive: true })
-  const program = ${JSON.stringify(OTHER_NODE)}.replaceAll('VERSION', version)
-  writeFileSync(bin + '/node', program, { mode: 0o755 })
-}
 const place = words.find((word) => word.startsWith('--outputFile.json='))?.split('=')[1]
 if (act.report) writeFileSync(place, JSON.stringify(act.report))
 if (act.print) console.log(act.print)
@@ -136,7 +123,7 @@ function suitesOf({ lines }: { lines: string[] }): string[] {
 }
 
 test('runs the suites of a level, or those that are named', () => {
-  const all = 'check crash hosts interop mmap-io newcomer node24 pack portable reference slow tests'
+  const all = 'check crash hosts interop mmap-io newcomer pack portable reference slow tests'
   expect(suitesOf(runLanes({}, '--full'))).toEqual(all.split(' '))
   expect(suitesOf(runLanes({}))).toEqual('check crash interop pack slow tests'.split(' '))
   expect(suitesOf(runLanes({}, 'slow', 'pack'))).toEqual(['pack', 'slow'])
@@ -226,39 +213,11 @@ test('runs the unit tests as a newcomer, or says why not', async () => {
   expect(runLanes(acts, 'newcomer').lines[0]).toMatch(/^newcomer: CANNOT RUN, .*namespaces/)
 })
 
-test('runs the tests of the runtime and the package check on Node 24 too', () => {
-  const { code, lines } = runLanes(
-    {
-      'test:runtime@24': { report: report([9, 1, 0]), exitCode: 1 },
-      'check:pack with a second Node': { print: 'pack: 7 passed, 0 failed' },
-    },
-    '--full',
-  )
-  expect(lines).toContainEqual(expect.stringMatching(/^node24: 9 passed, 1 failed, /))
-  expect(lines).toContainEqual(expect.stringMatching(/^pack: 7 passed, 0 failed, /))
-  expect(lines.at(-1)).toMatch(/^\d+ passed, 1 failed, 0 skipped$/)
-  expect(code).toBe(1)
-})
-
-test("starts processes with the image's Node, and with the oldest one in --full", async () => {
+test('the image and .nvmrc have the version of Node that the package requires', async () => {
   const read = (path: string) => readFile(join(packageRoot, path), 'utf8')
   const image = /^FROM node:(\d+)/m.exec(await read('deploy/Dockerfile'))![1]
-  const oldest = JSON.parse(await read('package.json')).engines.node.replace('>=', '')
-  const acts = {
-    [`test:slow@${image}`]: { report: report([24, 0, 0]), exitCode: 124 },
-    [`test:slow@${oldest}.0`]: { report: report([20, 0, 0]), exitCode: 124 },
-  }
-  const counts = [['slow'], ['--failed'], ['--full', 'slow'], ['--failed']].map((words) => {
-    return Number.parseInt(runLanes(acts, ...words).lines.at(-1)!, 10)
-  })
-  expect(counts).toEqual([24, 24, 20, 20])
-})
-
-test('runs a suite with the installed Node when its own is not available, and says so', () => {
-  const acts = { install: { exitCode: 1 }, 'test:slow': { report: report([9, 0, 0]) } }
-  const { lines } = runLanes(acts, 'slow')
-  expect(lines[0]).toBe('slow on Node 24: CANNOT RUN, npm cannot install that version')
-  expect(lines.at(-1)).toBe('9 passed, 1 failed, 0 skipped')
+  const required = JSON.parse(await read('package.json')).engines.node.replace('>=', '')
+  expect([image, (await read('.nvmrc')).trim()]).toEqual([required, required])
 })
 
 test('says why the reference deployment cannot run', () => {
@@ -267,12 +226,6 @@ test('says why the reference deployment cannot run', () => {
     'reference',
   )
   expect([code, lines[0]]).toEqual([1, 'reference: CANNOT RUN, no etcd'])
-})
-
-test('names Node 24 as skipped when it cannot be installed', () => {
-  const { code, lines } = runLanes({ install: { exitCode: 1 } }, '--full', '--allow-skips')
-  expect(lines).toContainEqual(expect.stringMatching(/^node24: SKIPPED, npm cannot install Node/))
-  expect(code).toBe(0)
 })
 
 test('counts a test file that cannot be loaded as a failure', () => {

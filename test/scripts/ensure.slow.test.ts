@@ -145,7 +145,7 @@ test('reports an old Node in one line', async () => {
   const disguise = 'Object.defineProperty(process, "versions", { value: { node: "18.20.4" } })'
   const nodeFlags = ['--import', `data:text/javascript,${encodeURIComponent(disguise)}`]
   const ended = await project.ensure([MAIN], { nodeFlags })
-  const stderr = 'agena: needs Node 20.19 or newer, this is 18.20.4\n'
+  const stderr = 'agena: needs Node 26 or newer, this is 18.20.4\n'
   expect(ended).toEqual({ code: 1, stdout: '', stderr })
 })
 

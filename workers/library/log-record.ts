@@ -245,7 +245,7 @@ class OwnBody extends Given {
  * of typed entries: each clone of an entry would copy the whole page.
  */
 export function withOwnBodies(page: LogRecord[]): LogRecord[] {
-  for (const record of page) void new OwnBody(record)
+  for (const record of page) new OwnBody(record)
   return page
 }
 

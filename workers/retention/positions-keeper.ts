@@ -26,7 +26,7 @@ export function keepPositions(store: ThreadedStore, logger: Logger): void {
     isLoading = true
     try {
       const saved = await foldPositions(newestFirst(store), store.layout)
-      void new Positions(store, putInto(store), saved, logger)
+      new Positions(store, putInto(store), saved, logger)
       endHold()
     } catch (error) {
       // The store's errors may pass. Others mean that the records are not the library's.

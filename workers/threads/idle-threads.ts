@@ -30,7 +30,10 @@ export async function keepThread(name: string, worker: Worker): Promise<void> {
   // A thread that has ended has no id.
   if (worker.threadId < 0) return
   // Jest loads this module in a new realm for each test file, so no later file could take it.
-  if (isOfOtherRealm(worker)) return void (await worker.terminate())
+  if (isOfOtherRealm(worker)) {
+    await worker.terminate()
+    return
+  }
   const end = (): void => {
     forgetThread(worker)
     void worker.terminate()

@@ -24,6 +24,7 @@ let file: usize = 0
 let index: usize = 0
 let slotCount: i32 = 0
 /** Keeps the compiler from dropping the look ahead. */
+// oxlint-disable-next-line no-unused-vars
 let seen: i32 = 0
 
 /**

@@ -32,7 +32,8 @@ export function aclOf(tables: AccessTables, subject: string, resourceFilter = ''
       .filter(({ resource }) => resource.includes(resourceFilter))
       .map((entry) => ({
         ...entry,
-        sourceIps: entry.sourceIps.length === 0 ? undefined : entry.sourceIps,
+        actions: [...entry.actions],
+        sourceIps: entry.sourceIps.length === 0 ? undefined : [...entry.sourceIps],
       })),
   }))
   return { subject, policies: policies.filter(({ entries }) => entries.length > 0) }

@@ -1,5 +1,5 @@
 /** A network thread. It reads, decrypts, scans, encrypts and writes, and decides nothing. */
-import { Socket, type SocketConstructorOpts } from 'node:net'
+import { Socket } from 'node:net'
 import { type MessagePort, parentPort, workerData } from 'node:worker_threads'
 import { describeError } from '../../../engine/base/errors.ts'
 import { performance, setImmediate } from '../../../engine/base/real-timers.ts'
@@ -101,8 +101,11 @@ class NetworkWorker implements SocketServer {
       return
     }
     const buffer = this.#buffer
-    const onread = { buffer, callback: (length: number) => served.receive(buffer, length) }
-    const socket = new Socket({ fd, onread } as SocketConstructorOpts)
+    const callback = (length: number): boolean => {
+      served.receive(buffer, length)
+      return true
+    }
+    const socket = new Socket({ fd, onread: { buffer, callback } })
     const served: ServedSocket = new ServedSocket(id, socket, this)
     this.#sockets.set(id, served)
     this.#byPlainSocket.set(socket, served)
@@ -128,4 +131,4 @@ class NetworkWorker implements SocketServer {
 
 const setup = workerData as ThreadSetup
 nameThread(setup.name)
-void new NetworkWorker(setup, parentPort!)
+new NetworkWorker(setup, parentPort!)

@@ -3,7 +3,7 @@
  * woken thread often goes back to sleep at once, and it makes an event object each time.
  */
 import { closeSync, writeSync } from 'node:fs'
-import { Socket, type SocketConstructorOpts } from 'node:net'
+import { Socket } from 'node:net'
 import type { openPipe } from '../../../engine/file/posix.ts'
 import { duplicate } from '../../../engine/file/posix.ts'
 
@@ -20,8 +20,12 @@ export function wake({ writeFd }: WakePipe): void {
 
 /** @returns the listener, which has a descriptor of its own until it is destroyed */
 export function listenTo({ readFd }: WakePipe, onWake: () => void): Socket {
-  const onread = { buffer: Buffer.alloc(READ_BYTES), callback: onWake }
-  return new Socket({ fd: duplicate(readFd), writable: false, onread } as SocketConstructorOpts)
+  const callback = (): boolean => {
+    onWake()
+    return true
+  }
+  const onread = { buffer: Buffer.alloc(READ_BYTES), callback }
+  return new Socket({ fd: duplicate(readFd), writable: false, onread })
 }
 
 export function closePipe({ readFd, writeFd }: WakePipe): void {

@@ -34,9 +34,7 @@ export interface BrokerCalls {
 }
 
 export type ToShard =
-  | ({ readonly kind: 'start' } & ShardSettings)
-  | { readonly kind: 'stop' }
-  | CallMessage
+  ({ readonly kind: 'start' } & ShardSettings) | { readonly kind: 'stop' } | CallMessage
 
 export type FromShard =
   | ({ readonly kind: 'ready' } & ShardAddress)

@@ -50,7 +50,9 @@ export async function importMessages(
   const shards = await shardStoresOf(directory, folders)
   const stores: LogStore[] = []
   await using _ = {
-    [Symbol.asyncDispose]: async () => void (await Promise.all(stores.map((one) => one.close()))),
+    [Symbol.asyncDispose]: async () => {
+      await Promise.all(stores.map((one) => one.close()))
+    },
   }
   for (const store of shards.length > 0 ? shards : [{ directory, folders }]) {
     stores.push(await openForImport(store.directory, store.folders))

@@ -11,8 +11,7 @@ import type { TransactionStore } from './transaction-store.ts'
 
 /** Store of an {@link IdempotentListener}. One that needs a transaction takes no other store. */
 export type IdempotenceStore<Transaction = undefined> =
-  | TransactionStore<Transaction>
-  | (undefined extends Transaction ? ClaimStore : never)
+  TransactionStore<Transaction> | (undefined extends Transaction ? ClaimStore : never)
 
 /** Options of {@link idempotent}. */
 export interface IdempotentOptions<Transaction = undefined> {

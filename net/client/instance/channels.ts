@@ -25,8 +25,8 @@ export interface ConsumeTrace extends ConsumeHookContext {
   readonly error?: unknown
 }
 
-export const SEND_CHANNEL = tracingChannel<unknown, SendTrace>('agena:send')
-export const CONSUME_CHANNEL = tracingChannel<unknown, ConsumeTrace>('agena:consume')
+export const SEND_CHANNEL = tracingChannel<SendTrace>('agena:send')
+export const CONSUME_CHANNEL = tracingChannel<ConsumeTrace>('agena:consume')
 
 /** Calls `send` at once, with the properties that subscribers add to `messages`. */
 export function traceSend<T>(

@@ -4,7 +4,6 @@ import { ClientError } from './client-error.ts'
 /** Packages that a bundle cannot contain: they load native code, files or CommonJS built-ins. */
 interface ExternalPackages {
   readonly 'lz4-napi': typeof import('lz4-napi')
-  readonly '@bokuweb/zstd-wasm': typeof import('@bokuweb/zstd-wasm')
   readonly yaml: typeof import('yaml')
 }
 
@@ -15,12 +14,9 @@ interface ExternalPackages {
  */
 export async function importExternal<Name extends keyof ExternalPackages>(
   name: Name,
-  initialize?: (loaded: ExternalPackages[Name]) => Promise<void>,
 ): Promise<ExternalPackages[Name]> {
   try {
-    const loaded = await import(/* webpackIgnore: true */ /* @vite-ignore */ name)
-    await initialize?.(loaded)
-    return loaded
+    return await import(/* webpackIgnore: true */ /* @vite-ignore */ name)
   } catch (cause) {
     const message = systemErrorCode(cause)?.endsWith('MODULE_NOT_FOUND')
       ? `the package ${name} is not part of a bundle: install it next to the bundle`

@@ -71,8 +71,8 @@ export function withLazyProperties(
   fields: Omit<ReceivedMessage, 'properties'>,
   place: PropertiesPlace,
 ): ReceivedMessage {
-  void new Marked(fields, place)
-  void new Marked(fields.body, place)
+  new Marked(fields, place)
+  new Marked(fields.body, place)
   Object.defineProperty(fields, 'properties', PROPERTIES)
   return Object.defineProperty(fields, inspect.custom, INSPECT) as ReceivedMessage
 }

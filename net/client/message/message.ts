@@ -71,10 +71,7 @@ export interface SendOptions {
  * is no replica to do so.
  */
 export type SendStatus =
-  | 'SEND_OK'
-  | 'FLUSH_DISK_TIMEOUT'
-  | 'FLUSH_SLAVE_TIMEOUT'
-  | 'SLAVE_NOT_AVAILABLE'
+  'SEND_OK' | 'FLUSH_DISK_TIMEOUT' | 'FLUSH_SLAVE_TIMEOUT' | 'SLAVE_NOT_AVAILABLE'
 
 /** Result of a send. */
 export interface SendResult {

@@ -31,11 +31,7 @@ import { type Change, isSilence, SubscribedBroker } from './subscribed-broker.ts
  * an offset, or with the last `tail` messages.
  */
 export type LiteStart =
-  | 'first'
-  | 'last'
-  | Date
-  | { readonly offset: number }
-  | { readonly tail: number }
+  'first' | 'last' | Date | { readonly offset: number } | { readonly tail: number }
 
 export interface LiteSubscriptionOptions {
   readonly instance: ClientInstance

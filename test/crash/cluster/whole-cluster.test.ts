@@ -17,7 +17,9 @@ const SEEDS_PER_CLUSTER = 20
 describe.skipIf(ETCD_MISSING !== '')(`an elected group acts as one broker${ETCD_MISSING}`, () => {
   // Maven cannot fetch anything from inside the group's network.
   if (JAVA_MISSING === '')
-    beforeAll(async () => void (await resolveJavaToolchain()), JAVA_START_TIMEOUT_MS)
+    beforeAll(async () => {
+      await resolveJavaToolchain()
+    }, JAVA_START_TIMEOUT_MS)
   if (NAMESPACES_MISSING !== '') test.skip(`in network partitions${NAMESPACES_MISSING}`)
 
   if (AGENA_SCHEDULE !== undefined) {

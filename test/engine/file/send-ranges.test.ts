@@ -20,7 +20,7 @@ class Pair implements AsyncDisposable {
   private constructor(sender: Socket, peer: Socket) {
     this.sender = sender
     this.peer = peer
-    peer.on('data', (bytes) => this.#received.push(bytes))
+    peer.on('data', (bytes: Buffer) => this.#received.push(bytes))
     peer.pause()
     sender.on('error', () => undefined)
   }

@@ -4,7 +4,7 @@
  */
 import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
-import { connect, createSecureServer } from 'node:http2'
+import { connect, createSecureServer, type ServerHttp2Stream } from 'node:http2'
 import type { AddressInfo } from 'node:net'
 import { expect, onTestFinished, test } from 'vitest'
 import { NameServer } from '../../../net/namesrv/index.ts'
@@ -24,7 +24,8 @@ async function startBalancer(targets: readonly string[], issuer: Issuer): Promis
   const turns = new Map<string, number>()
   const { certPath, keyPath } = await issuer.issue('proxy', { alternative: 'DNS:localhost' })
   const [cert, key] = [certPath, keyPath].map((path) => readFileSync(path))
-  const server = createSecureServer({ cert, key }).on('stream', (near, headers) => {
+  const server = createSecureServer({ cert, key })
+  server.on('stream', (near: ServerHttp2Stream, headers) => {
     const kind = [headers[':path'], headers['x-mq-client-id']].join()
     const turn = turns.get(kind) ?? 0
     turns.set(kind, turn + 1)

@@ -31,7 +31,9 @@ export function testRefusedRecall(suite: Suite): void {
   test('refuses to recall, and our client names the setting', async () => {
     const change = ['-b', suite.cluster.broker, '-k', 'recallMessageEnable', '-v']
     await suite.admin('updateBrokerConfig', ...change, 'false')
-    onTestFinished(async () => void (await suite.admin('updateBrokerConfig', ...change, 'true')))
+    onTestFinished(async () => {
+      await suite.admin('updateBrokerConfig', ...change, 'true')
+    })
     await suite.createTopic('Kept', 1)
     await using producer = await startProducer(suite)
     const { recallHandle } = await producer.send({ topic: 'Kept', body: 'x', delayMs: 3_600_000 })

@@ -78,15 +78,17 @@ test('a broker that has left is missed, also after a restart of the name server'
   }
   await using logs = await start('logs')
   await using _orders = await start('orders')
-  await expect.poll(health, WAIT).toBe('0 healthy: 1 name server responds; 2 brokers respond')
+  await expect
+    .poll(() => health(), WAIT)
+    .toBe('0 healthy: 1 name server responds; 2 brokers respond')
   await logs.close()
   const missing = '1 unhealthy: broker logs is missing (BROKER_MISSING)'
-  await expect.poll(health, WAIT).toBe(missing)
+  await expect.poll(() => health(), WAIT).toBe(missing)
   expect(await health('--liveness')).toMatch(/^0 healthy/)
 
   await first.close()
   await using restarted = await NameServer.start({ port })
-  await expect.poll(health, WAIT).toBe(missing)
+  await expect.poll(() => health(), WAIT).toBe(missing)
   const forget = async (name: string) =>
     (await callAgena(['health', '-n', address, '--forget', name])).stderr
   expect(await forget('log')).toBe(
@@ -103,7 +105,7 @@ test('a broker that has left is missed, also after a restart of the name server'
   })
   await restarted.close()
   await using second = await NameServer.start({ port })
-  await expect.poll(health, WAIT).toMatch(/^0 healthy.* accepts messages/)
+  await expect.poll(() => health(), WAIT).toMatch(/^0 healthy.* accepts messages/)
 
   const few = '1 unhealthy: broker orders has only 1 of 2 replicas registered (BROKER_MISSING)'
   expect(await health('--expect', 'orders:2')).toBe(few)

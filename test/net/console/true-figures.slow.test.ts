@@ -155,7 +155,7 @@ test.concurrent('lists an abandoned transaction until it is decided', async ({ e
   for (const body of ['a', 'b']) await sendHalf(running, body, { KEYS: `order-${body}` })
   expect(await pending('key=order-b')).toEqual([['order-b'], []])
   await using _producer = await answeringProducer(running.server.brokerAddress, () => UNKNOWN)
-  await expect.poll(pending, WAIT).toEqual([[], ['order-a', 'order-b']])
+  await expect.poll(() => pending(), WAIT).toEqual([[], ['order-a', 'order-b']])
   const { brokerName } = running.server.broker.config
   const commit = () => view.act('decide', { brokerName, messageId: 'key-a', isCommit: true })
   expect((await commit()).body).toEqual({ outcome: 'DECIDED' })

@@ -3,9 +3,13 @@
  * Method: `node:http2` as an independent peer that echoes, and raw sockets as broken ones.
  */
 import { once } from 'node:events'
-import { createServer as createHttp2Server, type IncomingHttpHeaders } from 'node:http2'
+import {
+  createServer as createHttp2Server,
+  type IncomingHttpHeaders,
+  type ServerHttp2Stream,
+} from 'node:http2'
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { deferred } from '../../../engine/base/deferred.ts'
 import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
@@ -34,7 +38,8 @@ const CALL = {
 /** @param serveFirst replaces the echo on the first connection */
 async function start(serveFirst?: (socket: Socket) => void) {
   const seen: IncomingHttpHeaders[] = []
-  const echo = createHttp2Server({ maxSessionMemory: 256 }).on('stream', (stream, headers) => {
+  const echo = createHttp2Server({ maxSessionMemory: 256 })
+  echo.on('stream', (stream: ServerHttp2Stream, headers) => {
     seen.push(headers)
     stream.on('error', () => undefined)
     if (headers['x-mq-client-id'] === 'waiting') return
@@ -87,7 +92,7 @@ test('calls of any size and client share one connection, in order', async () => 
     { arbitrary: fc.nat(120).map(String), weight: 200 },
     fc.constant('é'.repeat(5000)),
   )
-  const calls = fc.sample(fc.tuple(sizes, ids), { seed: firstSeed(), numRuns: 600 })
+  const calls = await fc.sample(fc.tuple(sizes, ids), { seed: firstSeed(), numRuns: 600 })
   calls.push([9 * MIB, 'larger than all windows'])
   const echoed = calls.map(async ([bytes, clientId], at) => {
     const text = ''.padEnd(bytes, `${at} `)

@@ -20,7 +20,7 @@ export class RawPeer {
     const onFrame = (frame: Parameters<typeof decodeFrame>[0]): boolean =>
       this.commands.push(decodeFrame(frame)) > 0
     const splitter = new FrameSplitter({ onFrame }, FRAME_BYTES_MAX)
-    socket.on('data', (bytes) => {
+    socket.on('data', (bytes: Buffer) => {
       this.receivedBytes += bytes.length
       splitter.feed(bytes, bytes.length)
     })

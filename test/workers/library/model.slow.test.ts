@@ -7,7 +7,7 @@
 // oxlint-disable vitest/no-standalone-expect -- the methods run inside the tests
 import { closeSync, existsSync, openSync, writeSync } from 'node:fs'
 import { join } from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { segmentPath } from '../../../engine/file/store-layout.ts'
 import {

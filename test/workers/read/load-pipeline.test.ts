@@ -37,7 +37,9 @@ function run(loads: readonly FileRanges[], badPosition = -1) {
         if (path === 'gone') throw Object.assign(new Error('no such file'), { code: 'ENOENT' })
         return ++seen.opens
       },
-      close: () => void ++closes,
+      close: () => {
+        closes += 1
+      },
       has: () => true,
       announce: (ranges) => void seen.announced.push(...ranges.map((one) => one.lengthBytes)),
       sweep: (range) => void seen.announced.push(range.lengthBytes),

@@ -92,7 +92,9 @@ function Broker({ broker }: { readonly broker: BrokerRow }) {
 
 function Dismiss({ broker: { address, name } }: { readonly broker: BrokerRow }) {
   const { error, isRunning, run } = useAction('dismiss-broker')
-  const dismiss = async (): Promise<void> => void (await run({ brokerName: name, address }))
+  const dismiss = async (): Promise<void> => {
+    await run({ brokerName: name, address })
+  }
   return (
     <>
       <Confirmed text={t('Dismiss')} isDisabled={isRunning} run={dismiss} />

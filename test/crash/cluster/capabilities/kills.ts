@@ -26,7 +26,9 @@ const FAR_AHEAD = 1_000_000_000
 export function kills(world: Loaded): Capability {
   const exclusive = { isFault: true, isExclusive: true }
   return {
-    start: async () => void (await world.topic(LOAD_TOPIC, LOAD_QUEUE_COUNT)),
+    start: async () => {
+      await world.topic(LOAD_TOPIC, LOAD_QUEUE_COUNT)
+    },
     operations: {
       stop: operation({
         weight: 6,
@@ -105,7 +107,7 @@ export async function killUnderLoad(
 /** Whether the load has delivered a message that was stored again while it waited. */
 async function hasRolled(world: Loaded): Promise<boolean> {
   const { master } = await world.group.term()
-  for (let queueOffset = 0; ; ) {
+  for (let queueOffset = 0; ;) {
     const { messages, next } = await world.pull(master, LOAD_TOPIC, { queueOffset })
     if (messages.some(({ properties }) => properties.has('TIMER_ROLL_TIMES'))) return true
     if (next <= queueOffset) return false

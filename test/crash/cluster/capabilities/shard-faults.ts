@@ -13,7 +13,9 @@ export function shardFaults(world: World<ShardedBroker>): Capability {
     return group.killShard(target === 'first' ? 0 : group.members.length - 1)
   }
   return {
-    start: async () => void (await world.topic(LOAD_TOPIC, 2)),
+    start: async () => {
+      await world.topic(LOAD_TOPIC, 2)
+    },
     operations: {
       killShard: operation({
         weight: 6,

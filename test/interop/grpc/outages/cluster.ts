@@ -102,7 +102,10 @@ export class Cluster {
   async killFirst(): Promise<void> {
     const command = this.#processes.get(this.#brokers[0]!.name)!
     const shardPids = (await command.ready())['shard-pids']
-    if (shardPids === undefined) return void (await command.stop('SIGKILL'))
+    if (shardPids === undefined) {
+      await command.stop('SIGKILL')
+      return
+    }
     // Otherwise the command would restart its shard.
     command.child.kill('SIGSTOP')
     process.kill(Number.parseInt(shardPids, 10), 'SIGKILL')

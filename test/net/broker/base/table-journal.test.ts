@@ -2,7 +2,7 @@
  * Goal: a replica that copies only what the journal lists ends with its master's table.
  * Method: seeded schedules of changes on any broker, of copies and of promotions.
  */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { entriesOf, replaceEntries } from '../../../../net/broker/base/table.ts'
 import { TableJournal } from '../../../../net/broker/base/table-journal.ts'
@@ -33,7 +33,7 @@ class Replica {
   }
 }
 
-test('replicas converge, and equal versions mean equal tables', () => {
+test('replicas converge, and equal versions mean equal tables', async () => {
   const step = fc.record({
     kind: fc.constantFrom('change', 'change', 'unlisted', 'copy', 'copy', 'racing', 'promote'),
     at: fc.nat(2),
@@ -67,7 +67,7 @@ test('replicas converge, and equal versions mean equal tables', () => {
       expect(replica.table).toEqual(master.table)
     }
   })
-  fc.assert(property, { seed: firstSeed(), numRuns: 1000 })
+  await fc.assert(property, { seed: firstSeed(), numRuns: 1000 })
 })
 
 test('a promoted slave sends the other one only what has changed since', () => {

@@ -32,7 +32,7 @@ export class RawSender implements Disposable {
   constructor(broker: RunningStandalone, localAddress = '127.0.0.1') {
     const { host, port } = parseAddress(broker.server.brokerAddress)
     this.#socket = connect({ host, port, localAddress, noDelay: true })
-    this.#socket.on('data', (data) => this.#read(data))
+    this.#socket.on('data', (data: Buffer) => this.#read(data))
     // A broker that closes may reset it. A missing answer fails the test.
     this.#socket.on('error', () => undefined)
   }
@@ -70,7 +70,7 @@ export class RawSender implements Disposable {
 export function piecesOf(frames: readonly Buffer[], random: SeededRandom): readonly Buffer[] {
   const whole = Buffer.concat(frames)
   const pieces: Buffer[] = []
-  for (let at = 0; at < whole.length; ) {
+  for (let at = 0; at < whole.length;) {
     const bytes = 1 + random.below(20_000)
     pieces.push(whole.subarray(at, at + bytes))
     at += bytes
@@ -82,7 +82,7 @@ export function piecesOf(frames: readonly Buffer[], random: SeededRandom): reado
 export function storedIn(broker: RunningStandalone) {
   const log = readFileSync(join(broker.directory, 'commitlog', '0'.repeat(20)))
   const messages = []
-  for (let at = 0; log.readInt32BE(at) !== 0; ) {
+  for (let at = 0; log.readInt32BE(at) !== 0;) {
     const message = decodeMessage(log, at, { checkCrc: true })
     at += message.totalBytes
     const { bornHost, storeHost, storeTimestampMs, messageId, body, ...same } = message

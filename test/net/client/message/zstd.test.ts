@@ -1,20 +1,14 @@
 /**
- * Goal: Zstandard works with every version of Node that this package supports, and a frame cannot
- * claim more memory than its blocks fill.
- * Method: the WebAssembly build on any Node, against node:zlib where that has Zstandard; frames cut
- * at every byte, and frames with a wrong size in their header.
+ * Goal: a damaged Zstandard frame is refused, and cannot claim more memory than its blocks fill.
+ * Method: round trips, frames cut at every byte, and frames with a wrong size in their header.
  */
 import { describe, expect, test } from 'vitest'
 import { zstdContentBound } from '../../../../engine/format/zstd-frame.ts'
-import {
-  compressByWasm,
-  compressZstd,
-  decompressByWasm,
-  decompressZstd,
-} from '../../../../net/client/message/zstd.ts'
+import { compressZstd, decompressZstd } from '../../../../net/client/message/zstd.ts'
 import { SeededRandom } from '../../../helpers/seeded-random.ts'
 
 const MIB = 1024 * 1024
+const ZLIB_ERROR = expect.stringMatching(/^Z(STD)?_/)
 const BODIES = [
   ['a few bytes', Buffer.from('zstd zstd zstd')],
   ['a run', Buffer.alloc(3 * MIB, 'x')],
@@ -28,29 +22,22 @@ const JAVA_FRAME = Buffer.from(
 )
 
 describe.each(BODIES)('%s', (_, body) => {
-  test('is the same after compression and decompression by either library', async () => {
-    for (const compress of [compressByWasm, compressZstd]) {
-      const frame = await compress(body, 5)
-      for (const decompress of [decompressByWasm, decompressZstd]) {
-        expect((await decompress(frame, 4 * MIB)).equals(body)).toBe(true)
-      }
-      expect(zstdContentBound(frame)).toBeGreaterThanOrEqual(body.length)
-    }
+  test('is the same after compression and decompression', async () => {
+    const frame = await compressZstd(body, 5)
+    expect((await decompressZstd(frame, 4 * MIB)).equals(body)).toBe(true)
+    expect(zstdContentBound(frame)).toBeGreaterThanOrEqual(body.length)
   })
 
   test('is refused when it is larger than allowed', async () => {
-    const frame = await compressByWasm(body, 5)
-    for (const decompress of [decompressByWasm, decompressZstd]) {
-      const failure = decompress(frame, body.length - 1)
-      await expect(failure).rejects.toThrow(/at most|larger than/)
-    }
+    const frame = await compressZstd(body, 5)
+    await expect(decompressZstd(frame, body.length - 1)).rejects.toThrow('larger than')
   })
 })
 
 test('the level has an effect', async () => {
   const words = new SeededRandom(8).bytes(2_000).toString('hex')
   const body = Buffer.from(`${words}, ${words.slice(1_000)}, ${words.slice(500)}`)
-  const [quick, close] = await Promise.all([compressByWasm(body, 1), compressByWasm(body, 22)])
+  const [quick, close] = await Promise.all([compressZstd(body, 1), compressZstd(body, 22)])
   expect(quick.equals(close)).toBe(false)
 })
 
@@ -58,9 +45,11 @@ test('the bound of a frame without a content size is that of its blocks', () => 
   expect(zstdContentBound(JAVA_FRAME)).toBe(19)
 })
 
-test('a frame with missing or extra bytes is refused', () => {
+test('a frame with missing or extra bytes is refused', async () => {
   for (let length = 0; length < JAVA_FRAME.length; length += 1) {
-    expect(zstdContentBound(JAVA_FRAME.subarray(0, length))).toBeUndefined()
+    const part = JAVA_FRAME.subarray(0, length)
+    expect(zstdContentBound(part)).toBeUndefined()
+    await expect(decompressZstd(part, MIB)).rejects.toMatchObject({ code: ZLIB_ERROR })
   }
   expect(zstdContentBound(Buffer.concat([JAVA_FRAME, Buffer.alloc(1)]))).toBeUndefined()
 })
@@ -79,12 +68,12 @@ test.each([
 ])('a frame that claims %s is refused', async (_, hex) => {
   const frame = Buffer.from(hex, 'hex')
   expect(zstdContentBound(frame)).toBeUndefined()
-  await expect(decompressByWasm(frame, MIB)).rejects.toThrow('not one whole frame')
+  await expect(decompressZstd(frame, MIB)).rejects.toMatchObject({ code: ZLIB_ERROR })
 })
 
 test('a frame with the right content size is read', async () => {
   const frame = Buffer.from(`${HEADER}0100000000000000${ONE_BYTE_BLOCK}`, 'hex')
-  expect((await decompressByWasm(frame, MIB)).toString('hex')).toBe('aa')
+  expect((await decompressZstd(frame, MIB)).toString('hex')).toBe('aa')
 })
 
 test('a whole frame with invalid blocks is an error', async () => {
@@ -92,5 +81,5 @@ test('a whole frame with invalid blocks is an error', async () => {
   const header = Buffer.from([((nonsense.length << 3) | 0b101) & 0xff, 0x01, 0])
   const frame = Buffer.concat([Buffer.from('28b52ffd0058', 'hex'), header, nonsense])
   expect(zstdContentBound(frame)).toBe(128 * 1024)
-  await expect(decompressByWasm(frame, MIB)).rejects.toThrow('Failed to')
+  await expect(decompressZstd(frame, MIB)).rejects.toMatchObject({ code: ZLIB_ERROR })
 })

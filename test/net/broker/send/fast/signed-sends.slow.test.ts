@@ -99,7 +99,7 @@ function userOf(username: string, password: string): UserInfo {
   return { username, password, userType: 'Normal', userStatus: 'enable' }
 }
 
-function mayPublish(user: string, topic: string, sourceIps?: readonly string[]): AclInfo {
+function mayPublish(user: string, topic: string, sourceIps?: string[]): AclInfo {
   const entries = [{ resource: `Topic:${topic}`, actions: ['Pub'], sourceIps, decision: 'Allow' }]
   return { subject: `User:${user}`, policies: [{ policyType: 'Custom', entries }] }
 }
