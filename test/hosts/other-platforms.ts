@@ -6,7 +6,7 @@ import { dirname, join } from 'node:path'
 import { install, run } from '../../scripts/pack-try/child.ts'
 import { DOWNLOADS, type Host, Run, whyNot } from './host.ts'
 
-const NODE_VERSION = '20.19.0'
+const NODE_VERSION = '26.15.0'
 const ARM_LIBRARIES = '/usr/aarch64-linux-gnu'
 const WORKLOAD = ['workload.mjs', 'stores']
 
