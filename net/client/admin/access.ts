@@ -17,6 +17,20 @@ import { readAnswer } from '../instance/remote-failure.ts'
 import { requestBody, requestFields } from '../instance/request-content.ts'
 import { type AdminCalls, addressOf, type BrokerTarget, isRefusal } from './admin-calls.ts'
 
+/** An `AclInfo` as a caller writes it. */
+interface AclInput {
+  readonly subject: string | undefined
+  readonly policies: readonly {
+    readonly policyType?: string | undefined
+    readonly entries: readonly {
+      readonly resource: string
+      readonly actions: readonly string[]
+      readonly sourceIps?: readonly string[] | undefined
+      readonly decision?: string | undefined
+    }[]
+  }[]
+}
+
 /** Options of `access.acls`. */
 export interface AclFilter {
   /** Part of the subject, such as `alice`. @default all */
@@ -65,12 +79,12 @@ export class AccessAdmin {
   }
 
   /** Adds policies of a subject. */
-  async createAcl(broker: BrokerTarget, acl: AclInfo): Promise<void> {
+  async createAcl(broker: BrokerTarget, acl: AclInput): Promise<void> {
     await this.#putAcl(broker, RequestCode.AUTH_CREATE_ACL, acl)
   }
 
   /** Changes policies of a subject. */
-  async updateAcl(broker: BrokerTarget, acl: AclInfo): Promise<void> {
+  async updateAcl(broker: BrokerTarget, acl: AclInput): Promise<void> {
     await this.#putAcl(broker, RequestCode.AUTH_UPDATE_ACL, acl)
   }
 
@@ -104,8 +118,8 @@ export class AccessAdmin {
     await this.#calls.broker(broker, code, { extFields, body })
   }
 
-  async #putAcl(broker: BrokerTarget, code: RequestCode, acl: AclInfo): Promise<void> {
-    const body = requestBody('acl', AclInfo, acl)
+  async #putAcl(broker: BrokerTarget, code: RequestCode, acl: AclInput): Promise<void> {
+    const body = requestBody('acl', AclInfo, acl as AclInfo)
     const extFields = requestFields(SubjectHeader, { subject: acl.subject ?? '' })
     await this.#calls.broker(broker, code, { extFields, body })
   }

@@ -52,7 +52,7 @@ export class Workload {
       const { accessKey: username, secretKey: password } = user
       await access.createUser(master, { username, password, userType, userStatus: undefined })
       if (entries.length === 0) return
-      const policies = [{ policyType: 'Custom', entries: [...entries] }]
+      const policies = [{ policyType: 'Custom', entries }]
       await access.createAcl(master, { subject: `User:${username}`, policies })
     }
     const sendOrders = allow('Topic:Order*', 'Pub')
