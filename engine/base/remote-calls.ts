@@ -2,7 +2,6 @@
  * Calls between two processes or threads, each of which has a `RemoteCalls`. Calls and results
  * arrive in the order in which they left.
  */
-import { type Deferred, deferred } from './deferred.ts'
 import { AgenaError, describeError } from './errors.ts'
 
 type Method = (...given: unknown[]) => unknown
@@ -34,7 +33,7 @@ export class RemoteCalls<Remote extends object> {
   readonly remote: Remote
   readonly #options: Required<RemoteCallsOptions>
   readonly #methods = new Map<string, Method>()
-  readonly #pending = new Map<number, Deferred<unknown>>()
+  readonly #pending = new Map<number, PromiseWithResolvers<unknown>>()
   #count = 0
   #end: Error | undefined
 
@@ -84,7 +83,7 @@ export class RemoteCalls<Remote extends object> {
     this.#count += 1
     // Throws for an argument that cannot be cloned, which must leave no pending call.
     this.#options.send({ kind: 'call', id: this.#count, name, given })
-    const pending = deferred<unknown>()
+    const pending = Promise.withResolvers<unknown>()
     this.#pending.set(this.#count, pending)
     return pending.promise
   }

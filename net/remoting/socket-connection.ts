@@ -1,5 +1,4 @@
 import { assert } from '../../engine/base/assert.ts'
-import { deferred } from '../../engine/base/deferred.ts'
 import { AgenaError, describeError } from '../../engine/base/errors.ts'
 import { Lifecycle } from '../../engine/base/lifecycle.ts'
 import { performance, setImmediate } from '../../engine/base/real-timers.ts'
@@ -80,7 +79,7 @@ export class SocketConnection
   readonly #output: ConnectionOutput
   readonly #pending: PendingRequests
   readonly #watch: TrafficWatch
-  readonly #socketClosed = deferred<void>()
+  readonly #socketClosed = Promise.withResolvers<void>()
   #paused = 0
   #discarding = false
   /** The peer has ended the connection behind held frames, or before a deferred response. */

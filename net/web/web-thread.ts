@@ -1,6 +1,5 @@
 /** HTTP servers in a thread of their own, so that no request takes time from the event loop. */
 import type { Worker } from 'node:worker_threads'
-import { type Deferred, deferred } from '../../engine/base/deferred.ts'
 import { describeError } from '../../engine/base/errors.ts'
 import type { Closable } from '../../engine/base/lifecycle.ts'
 import { type Logger, silentLogger } from '../../engine/base/logger.ts'
@@ -32,8 +31,8 @@ interface OpenServer {
   options: ThreadServerOptions
   /** From its first listening until it is closed: a new thread opens it again. */
   isOpen: boolean
-  readonly opened: Deferred<number>
-  readonly closed: Deferred<void>
+  readonly opened: PromiseWithResolvers<number>
+  readonly closed: PromiseWithResolvers<void>
 }
 
 export class WebThread implements Closable {
@@ -61,8 +60,8 @@ export class WebThread implements Closable {
     const server: OpenServer = {
       options,
       isOpen: false,
-      opened: deferred(),
-      closed: deferred(),
+      opened: Promise.withResolvers(),
+      closed: Promise.withResolvers(),
     }
     this.#servers.set(id, server)
     if (this.#worker === undefined && this.#restart === undefined) this.#start()

@@ -2,16 +2,15 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { type Calls, LITE } from '../../bench/lite/calls.ts'
 import { Traffic } from '../../bench/lite/traffic.ts'
-import { deferred } from '../../engine/base/deferred.ts'
 
 /** Its broker delivers one message at `deliver`. */
 async function stalled() {
   vi.useFakeTimers()
   onTestFinished(() => void vi.useRealTimers())
-  const delivery = deferred<number>()
+  const delivery = Promise.withResolvers<number>()
   const polls = [delivery.promise]
   const nothing = async () => undefined
-  const consume = () => polls.pop() ?? deferred<number>().promise
+  const consume = () => polls.pop() ?? Promise.withResolvers<number>().promise
   const calls: Calls = { send: nothing, subscribe: nothing, close: nothing, consume }
   const traffic = new Traffic(calls, LITE)
   await traffic.use(['name'])

@@ -11,7 +11,6 @@ import { RequestCode } from '../../net/protocol/request-code.ts'
 import { RemotingClient } from '../../net/remoting/remoting-client.ts'
 import type * as Broker from '../../net/standalone/index.ts'
 import type * as Library from '../../workers/index.ts'
-import { collected } from '../helpers/collected.ts'
 import { popFields } from '../helpers/pop-requests.ts'
 import { type Fields, requestOf } from '../helpers/request-of.ts'
 
@@ -167,7 +166,7 @@ export class Workload {
   }
 
   async #scan(stream: string): Promise<string[]> {
-    return bodiesOf(await collected(this.library.scan({ topic: 'Events', stream })))
+    return bodiesOf(await Array.fromAsync(this.library.scan({ topic: 'Events', stream })))
   }
 
   /** @param offsets consecutive */

@@ -1,4 +1,3 @@
-import { deferred } from '../../engine/base/deferred.ts'
 import { AdminClient } from '../../net/client/admin/index.ts'
 import { LitePullConsumer, type Message, Producer, silentLogger } from '../../net/client/index.ts'
 
@@ -35,7 +34,7 @@ export class KnownSends {
     })
     const over = new AbortController()
     const wanted = this.acknowledged.size + count
-    const reached = deferred<void>()
+    const reached = Promise.withResolvers<void>()
     const noteProgress = () => {
       if (this.acknowledged.size >= wanted) reached.resolve()
     }

@@ -4,7 +4,6 @@
  * mostly wait for redeliveries.
  */
 import { describe, test } from 'vitest'
-import { deferred } from '../../engine/base/deferred.ts'
 import type { ReceivedMessage } from '../../net/client/index.ts'
 import { bodiesOf, receiveCount, texts } from '../helpers/popping.ts'
 import { describeWithJava, sides } from './lane.ts'
@@ -136,13 +135,13 @@ describeWithJava("Agena's consumers that pop", () => {
     }) => {
       const topic = await place.topic('slow', 1)
       await place.send([{ topic, body: 'slow' }])
-      const called = deferred<void>()
+      const called = Promise.withResolvers<void>()
       await using slow = await place.push(topic, {
         invisibleMs: SHORT_MS,
         closeTimeoutMs: 0,
         onMessage: () => {
           called.resolve()
-          return deferred<'success'>().promise
+          return Promise.withResolvers<'success'>().promise
         },
       })
       await called.promise

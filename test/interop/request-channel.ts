@@ -1,5 +1,3 @@
-import { type Deferred, deferred } from '../../engine/base/deferred.ts'
-
 /** Longer than the waits inside of any request. */
 const RESPONSE_TIMEOUT_MS = 120_000
 /** Excludes other lines that a program prints. */
@@ -22,7 +20,7 @@ type Response =
 /** Sends requests to a process, which may respond in any order. */
 export class RequestChannel {
   readonly #process: LineProcess
-  readonly #pending = new Map<number, Deferred<unknown>>()
+  readonly #pending = new Map<number, PromiseWithResolvers<unknown>>()
   #lastId = 0
   #end: Error | undefined
 
@@ -47,7 +45,7 @@ export class RequestChannel {
     if (this.#end !== undefined) throw this.#end
     this.#lastId += 1
     const id = this.#lastId
-    const pending = deferred<unknown>()
+    const pending = Promise.withResolvers<unknown>()
     const timer = setTimeout(() => {
       pending.reject(new Error(`no response to ${tool} in ${RESPONSE_TIMEOUT_MS} ms`))
     }, RESPONSE_TIMEOUT_MS)

@@ -1,4 +1,3 @@
-import { type Deferred, deferred } from '../../engine/base/deferred.ts'
 import { nodeFileSystem } from '../../engine/file/node-file-system.ts'
 import type { QueueTail } from '../../engine/log/queue-tail.ts'
 import { DeletedTopics, type TopicDeletion } from '../../engine/queue/deleted-topics.ts'
@@ -9,7 +8,7 @@ interface Deletion {
   readonly topic: string
   /** The ends of its queues at the time of the deletion. */
   readonly ends: ReadonlyMap<QueueTail, number>
-  readonly done: Deferred<void>
+  readonly done: PromiseWithResolvers<void>
 }
 
 export interface TopicDeletionParts {
@@ -27,7 +26,7 @@ export interface TopicDeletionParts {
 export class TopicDeletions {
   readonly #parts: TopicDeletionParts
   /** All lists are in the order of the requests. */
-  readonly #unsaved: Deferred<void>[] = []
+  readonly #unsaved: PromiseWithResolvers<void>[] = []
   readonly #pending: Deletion[] = []
   readonly #restarts: Deletion[] = []
   /** A copy of the reput thread's {@link DeletedTopics}. */
@@ -58,9 +57,9 @@ export class TopicDeletions {
   async delete(topic: string, untilOffset: number): Promise<void> {
     const { store, askReput } = this.#parts
     store.loadTails(topic)
-    const done = deferred<void>()
+    const done = Promise.withResolvers<void>()
     this.#pending.push({ topic, ends: store.tails.ends(topic), done })
-    const saved = deferred<void>()
+    const saved = Promise.withResolvers<void>()
     const { refusal, writtenOffset } = store.log
     if (refusal === undefined) this.#unsaved.push(saved)
     else saved.reject(refusal)
@@ -74,7 +73,7 @@ export class TopicDeletions {
   /** Deletes one queue, of which everything is built, and resolves when it is gone. */
   restart(tail: QueueTail): Promise<void> {
     const { topic, queueId, nextQueueOffset } = tail
-    const done = deferred<void>()
+    const done = Promise.withResolvers<void>()
     this.#restarts.push({ topic, ends: new Map([[tail, nextQueueOffset]]), done })
     this.#parts.askReput({ kind: 'restart-queue', topic, queueId })
     return done.promise

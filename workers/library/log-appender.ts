@@ -3,7 +3,6 @@
  * the size limit, waits with a copy of its messages, and later calls wait behind it.
  */
 import { assert } from '../../engine/base/assert.ts'
-import { deferred } from '../../engine/base/deferred.ts'
 import { StoreError } from '../../engine/base/errors.ts'
 import type { ProcessHold } from '../../engine/base/process-hold.ts'
 import { type RecordSource, recordBytes } from '../../engine/format/record-encoder.ts'
@@ -138,7 +137,7 @@ export class LogAppender {
    * @returns its result, when the records that it has appended are done
    */
   inTurn<T>(attempt: () => T | undefined): Promise<T> {
-    const { promise, resolve, reject } = deferred<T>()
+    const { promise, resolve, reject } = Promise.withResolvers<T>()
     const call = (): boolean => {
       const result = attempt()
       if (result !== undefined) this.#done.then(() => resolve(result), reject)

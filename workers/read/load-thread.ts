@@ -3,7 +3,6 @@
  * that hangs holds up all others. It counts its steps in a shared word, which is watched from here.
  */
 import type { Worker } from 'node:worker_threads'
-import { type Deferred, deferred } from '../../engine/base/deferred.ts'
 import { clearTimeout, setTimeout } from '../../engine/base/real-timers.ts'
 import { startThread } from '../../engine/base/supervised-thread.ts'
 import { isRunnable } from '../../engine/base/thread-state.ts'
@@ -29,7 +28,7 @@ export interface ThreadLoad {
 }
 
 interface Pending {
-  readonly report: Deferred<LoadReport>
+  readonly report: PromiseWithResolvers<LoadReport>
   onStall?: (report: undefined) => void
 }
 
@@ -69,7 +68,7 @@ export class LoadThread {
 
   load(files: readonly FileRanges[], flushes: Flushes | undefined): ThreadLoad {
     const request: LoadRequest = { id: ++this.#lastId, files, flushes }
-    const pending: Pending = { report: deferred() }
+    const pending: Pending = { report: Promise.withResolvers() }
     const report = pending.report.promise
     this.#worker.postMessage(request)
     if (this.#pending.size === 0) {

@@ -13,7 +13,6 @@
  */
 
 import { unreachable } from '../../engine/base/assert.ts'
-import { type Deferred, deferred } from '../../engine/base/deferred.ts'
 import { describeError, StoreError } from '../../engine/base/errors.ts'
 import type { Logger } from '../../engine/base/logger.ts'
 import { clearTimeout, performance, setTimeout } from '../../engine/base/real-timers.ts'
@@ -95,7 +94,7 @@ export class RetentionLoop {
   /** Physical offset up to which {@link deleteExpired} was asked to delete. */
   #askedUntilOffset = 0
   /** Calls of {@link deleteBefore} that wait. */
-  #trims: { readonly offset: number; readonly done: Deferred<void> }[] = []
+  #trims: { readonly offset: number; readonly done: PromiseWithResolvers<void> }[] = []
   /** When queues and index were last asked to be flushed, by `performance.now()`. */
   #syncAskedMs = Number.NEGATIVE_INFINITY
   #isChecking = false
@@ -133,7 +132,7 @@ export class RetentionLoop {
   deleteBefore(offset: number): Promise<void> {
     const { log } = this.#parts.store
     if (log.refusal !== undefined) return Promise.reject(log.refusal)
-    const done = deferred<void>()
+    const done = Promise.withResolvers<void>()
     this.#trims.push({ offset: Math.min(offset, log.writtenOffset), done })
     this.#checkIn(0)
     return done.promise

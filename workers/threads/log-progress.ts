@@ -1,4 +1,3 @@
-import { type Deferred, deferred } from '../../engine/base/deferred.ts'
 import { StoreError } from '../../engine/base/errors.ts'
 import { setImmediate } from '../../engine/base/real-timers.ts'
 import type { Reason } from './messages.ts'
@@ -88,7 +87,7 @@ export class LogProgress implements StoreListener {
    */
   unlessPaused(work: () => Promise<void>): Promise<void> {
     if (this.pause !== undefined) return Promise.reject(this.pause)
-    const { promise, resolve, reject } = deferred<void>()
+    const { promise, resolve, reject } = Promise.withResolvers<void>()
     this.#rejects.add(reject)
     void work()
       .then(resolve, reject)
@@ -162,7 +161,7 @@ export class LogProgress implements StoreListener {
 
 interface OffsetPromise {
   readonly offset: number
-  readonly done: Deferred<void>
+  readonly done: PromiseWithResolvers<void>
 }
 
 /** Promises that each wait for an offset, in any order. */
@@ -174,7 +173,7 @@ class OffsetPromises {
   }
 
   add(offset: number): Promise<void> {
-    const done = deferred<void>()
+    const done = Promise.withResolvers<void>()
     this.#waiting.push({ offset, done })
     return done.promise
   }

@@ -1,7 +1,6 @@
 import { closeSync, openSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import type { Piscina } from 'piscina'
-import { type Deferred, deferred } from '../../engine/base/deferred.ts'
 import { setImmediate } from '../../engine/base/real-timers.ts'
 import {
   assertRoomForThread,
@@ -17,7 +16,7 @@ export class TaskThread<Task, Result> {
   readonly #script: URL
   readonly #idleMs: number
   readonly #queuedMax: number
-  readonly #running = new Set<Deferred<Result>>()
+  readonly #running = new Set<PromiseWithResolvers<Result>>()
   #pool: Piscina<Task, Result> | undefined
   #destroyed: Promise<unknown> | undefined
 
@@ -36,7 +35,7 @@ export class TaskThread<Task, Result> {
   async run(task: Task): Promise<Result> {
     if (!this.#hasThread) assertRoomForThread()
     this.#pool ??= this.#open()
-    const result = deferred<Result>()
+    const result = Promise.withResolvers<Result>()
     this.#running.add(result)
     this.#pool.run(task).then(result.resolve, result.reject)
     return result.promise.finally(() => this.#running.delete(result))

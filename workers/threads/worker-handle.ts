@@ -1,4 +1,3 @@
-import { type Deferred, deferred } from '../../engine/base/deferred.ts'
 import { StoreError } from '../../engine/base/errors.ts'
 import { toError } from '../../engine/base/realms.ts'
 import type { JobLaunch, Report } from './messages.ts'
@@ -20,8 +19,8 @@ export class WorkerHandle {
   /** Undefined if it had no room to start. */
   readonly #worker: ReusedJob | SharedJob | undefined
   readonly #name: string
-  readonly #ready: Deferred<void> = deferred()
-  readonly #ended: Deferred<void> = deferred()
+  readonly #ready: PromiseWithResolvers<void> = Promise.withResolvers()
+  readonly #ended: PromiseWithResolvers<void> = Promise.withResolvers()
   #isExpectedToEnd = false
   #hasFailed = false
   #isStarted = false

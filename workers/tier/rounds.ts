@@ -1,5 +1,4 @@
 /** Runs the rounds of a tier one after the other, repeats those that fail, and reports them. */
-import { type Deferred, deferred } from '../../engine/base/deferred.ts'
 import { describeError, StoreError } from '../../engine/base/errors.ts'
 import { LimitedLogger } from '../../engine/base/limited-logger.ts'
 import type { Logger } from '../../engine/base/logger.ts'
@@ -23,7 +22,7 @@ export class Rounds {
   #timer: NodeJS.Timeout | undefined
   #isWanted = false
   /** For callers that wait for the next round. */
-  #next: Deferred<void> | undefined
+  #next: PromiseWithResolvers<void> | undefined
   #retryMs = FIRST_RETRY_MS
 
   constructor(round: () => Promise<void>, store: { readonly config: StoreConfig }, logger: Logger) {
@@ -53,7 +52,7 @@ export class Rounds {
   /** Ends with a round that begins after the call. @throws {StoreError} why that has failed */
   next(): Promise<void> {
     if (!this.isStarted) return Promise.reject(closed())
-    this.#next ??= deferred()
+    this.#next ??= Promise.withResolvers()
     const { promise } = this.#next
     this.#begin()
     return promise

@@ -1,7 +1,6 @@
 /** Measures consumers that catch up. A round repeats the catch-up until its time is used. */
 import { readdirSync, readFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { type Deferred, deferred } from '../../../engine/base/deferred.ts'
 import { systemErrorCode } from '../../../engine/base/errors.ts'
 import { KIB, MIB } from '../../../engine/base/units.ts'
 import { WINDOW_IDLE_MS } from '../../../engine/read/read-windows.ts'
@@ -223,10 +222,10 @@ async function pullAll(side: Side, layout: BacklogLayout, pulls: Pulls): Promise
   const queues = queuesOf(layout)
   const readerCount = queues.length * groupCount
   const partCount = layout.messageCount / readerCount
-  const failed = deferred<never>()
+  const failed = Promise.withResolvers<never>()
   const length = Math.min(readerCount, CONNECTIONS_MAX)
   const plans = Array.from({ length }, () => [side.broker, readerCount] as const)
-  const connections = await LoadConnection.open<Deferred<number>>(plans, {
+  const connections = await LoadConnection.open<PromiseWithResolvers<number>>(plans, {
     readsBodies: false,
     onResponse(next, { header }, frame) {
       if (header.code === ResponseCode.SUCCESS) next.resolve(header.nextBeginOffset(frame))
@@ -246,7 +245,7 @@ async function pullAll(side: Side, layout: BacklogLayout, pulls: Pulls): Promise
       const earlyMs = startMs + (requestedCount * 1000) / ratePerSecond - performance.now()
       requestedCount += PULL_COUNT
       if (earlyMs > 0) await sleep(earlyMs)
-      const next = deferred<number>()
+      const next = Promise.withResolvers<number>()
       frames.write(connection.output, connection.expect(next, 0), offset)
       connection.flush()
       offset = await next.promise

@@ -5,7 +5,6 @@
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import { connect as connectTls } from 'node:tls'
-import { type Deferred, deferred } from '../../../engine/base/deferred.ts'
 import { I32_BYTES, MIB } from '../../../engine/base/units.ts'
 import { LoadOutput } from '../../../net/cli/load/load-output.ts'
 import { type Frame, FrameReader } from '../../../net/grpc/http2/frame-reader.ts'
@@ -21,7 +20,7 @@ interface Stream {
   readonly request: Buffer
   readonly staysOpen: boolean
   readonly chunks: Buffer[]
-  readonly response: Deferred<Buffer>
+  readonly response: PromiseWithResolvers<Buffer>
 }
 
 export class Http2Client {
@@ -64,7 +63,7 @@ export class Http2Client {
   request(fields: readonly Field[], request: Buffer, staysOpen = false): Promise<Buffer> {
     if (request.length > PAYLOAD_BYTES_MAX) throw new Error('a request is longer than a frame')
     if (this.#socket.destroyed) throw new Error('the HTTP/2 connection is closed')
-    const response = deferred<Buffer>()
+    const response = Promise.withResolvers<Buffer>()
     this.#unsent.push({ fields, request, staysOpen, chunks: [], response })
     this.#flushSoon()
     return response.promise

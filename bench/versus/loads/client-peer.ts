@@ -1,5 +1,4 @@
 /** Runs our client under load. ClientLoad.java does the same with the Java client. */
-import { deferred } from '../../../engine/base/deferred.ts'
 import { realisticMix } from '../../../net/cli/load/mix/message-mix.ts'
 import { MessageSource } from '../../../net/cli/load/mix/message-source.ts'
 import { topicsOf } from '../../../net/cli/load/mix/mix-options.ts'
@@ -59,7 +58,7 @@ async function measureSends(work: SendWork, request: ClientRequest): Promise<Sam
 async function consumeAll(work: ConsumeWork, nameServer: string): Promise<Sample> {
   let count = 0
   let stopwatch: Stopwatch | undefined
-  const done = deferred<Sample>()
+  const done = Promise.withResolvers<Sample>()
   await using _consumer = await PushConsumer.start({
     nameServers: [nameServer],
     group: `client-load-${process.pid}-${performance.now().toFixed(0)}`,

@@ -5,7 +5,6 @@
  */
 import type { Socket } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Deferred } from '../../../engine/base/deferred.ts'
 import { TAIL_MS } from '../../../net/cli/load/catch-up.ts'
 import { CpuAccount } from '../../../net/cli/load/cpu-account.ts'
 import { LatencyLog } from '../../../net/cli/load/latency-log.ts'
@@ -41,7 +40,7 @@ interface Lane {
 
 interface Phase {
   readonly meter: LoadMeter
-  readonly done: Deferred<void>
+  readonly done: PromiseWithResolvers<void>
   readonly endMs: number
 }
 

@@ -1,7 +1,6 @@
 /** Finds the masters of other brokers by their names, and connects to them for a client. */
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
-import { deferred } from '../../../engine/base/deferred.ts'
 import { describeError } from '../../../engine/base/errors.ts'
 import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import { performance, timeoutSignal } from '../../../engine/base/real-timers.ts'
@@ -110,7 +109,7 @@ export class GrpcCluster implements Cluster {
     for (const address of this.#listings.keys()) {
       if (!addresses.includes(address)) this.#listings.delete(address)
     }
-    const found = deferred<void>()
+    const found = Promise.withResolvers<void>()
     const asked = addresses.map(async (address) => {
       await this.#refresh(address)
       if (this.#listedMaster(brokerName, startMs) !== undefined) found.resolve()

@@ -1,4 +1,3 @@
-import { deferred } from '../../../engine/base/deferred.ts'
 import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import { clearImmediate, performance, setImmediate } from '../../../engine/base/real-timers.ts'
 import { allocateMetrics } from '../../metrics/snapshot-layout.ts'
@@ -32,7 +31,7 @@ export interface MetricsCollectorParts
 export class MetricsCollector {
   readonly memory = allocateMetrics()
   readonly #writer = new SnapshotWriter(this.memory)
-  readonly #first = deferred<void>()
+  readonly #first = Promise.withResolvers<void>()
   /** Resolves when a snapshot is published, or the collector is closed. */
   readonly firstSnapshot = this.#first.promise
   readonly #parts: MetricsCollectorParts

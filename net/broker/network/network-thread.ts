@@ -2,7 +2,6 @@
 import { closeSync } from 'node:fs'
 import type { Socket } from 'node:net'
 import type { Worker } from 'node:worker_threads'
-import { deferred } from '../../../engine/base/deferred.ts'
 import { describeError } from '../../../engine/base/errors.ts'
 import { nextTick, setTimeout } from '../../../engine/base/real-timers.ts'
 import { assertRoomForThread, startThread } from '../../../engine/base/supervised-thread.ts'
@@ -67,7 +66,7 @@ export class NetworkThread implements SocketThread, InputSource, ThreadLoad {
   readonly #waiting: ChannelRecord<Command>[] = []
   readonly #sockets = new Map<number, MovableSocket>()
   readonly #postedRules = new Map<TlsStart['protocol'], HandshakeRules>()
-  readonly #loaded = deferred<void>()
+  readonly #loaded = Promise.withResolvers<void>()
   #postedKeys: readonly SigningKey[] | undefined
   #postedKeyCount = 0
   /** Active time that was taken, or was a wait. */

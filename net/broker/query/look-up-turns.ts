@@ -2,7 +2,6 @@
  * Serializes the look-ups of each connection. They copy whole messages, so a burst of small
  * requests would otherwise take gigabytes, and the connection's output limit would end it.
  */
-import { deferred } from '../../../engine/base/deferred.ts'
 import { clearTimeout, nextTurn, setTimeout, sleep } from '../../../engine/base/real-timers.ts'
 import { Semaphore } from '../../../engine/base/semaphore.ts'
 import { MIB } from '../../../engine/base/units.ts'
@@ -31,7 +30,7 @@ export function inTurn(lookUp: LookUp): RequestHandler {
     const line = lines.get(connection) ?? { running: new Semaphore(RUNNING_COUNT_MAX) }
     lines.set(connection, line)
     const previousTurn = line.latestTurn
-    const turn = deferred<void>()
+    const turn = Promise.withResolvers<void>()
     line.latestTurn = turn.promise
     await previousTurn
     return line.running.run(async () => {

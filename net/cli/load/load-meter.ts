@@ -1,4 +1,3 @@
-import { type Deferred, deferred } from '../../../engine/base/deferred.ts'
 import {
   clearInterval,
   performance,
@@ -65,10 +64,10 @@ const PASSING_CODES: ReadonlySet<number> = new Set([
  */
 export async function measurePhase(
   { latencies, onProgress }: Pick<Phase, 'latencies' | 'onProgress'>,
-  begin: (meter: LoadMeter, done: Deferred<void>) => void,
+  begin: (meter: LoadMeter, done: PromiseWithResolvers<void>) => void,
 ): Promise<LoadFigures> {
   latencies.start(systemClock())
-  const done = deferred<void>()
+  const done = Promise.withResolvers<void>()
   const meter = new LoadMeter(latencies)
   const startMs = meter.lastMs
   let reported = { elapsedMs: 0, messageCount: 0 }

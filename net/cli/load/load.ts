@@ -1,4 +1,3 @@
-import type { Deferred } from '../../../engine/base/deferred.ts'
 import { performance } from '../../../engine/base/real-timers.ts'
 import type { RawFrame } from '../../remoting/frame-splitter.ts'
 import { type ConnectionDriver, LoadConnection } from './load-connection.ts'
@@ -14,7 +13,7 @@ export abstract class Load<Request> implements ConnectionDriver<Request>, AsyncD
   protected endMs = 0
   protected failure: Error | undefined
   readonly #addresses: readonly string[]
-  #done: Deferred<void> | undefined
+  #done: PromiseWithResolvers<void> | undefined
 
   /** @param addresses of the brokers */
   protected constructor(addresses: readonly string[]) {

@@ -1,5 +1,4 @@
 /** The command's side of `net/broker/sharing/shard-link.ts`. */
-import { type Deferred, deferred } from '../../../engine/base/deferred.ts'
 import { describeError } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { clearTimeout, setTimeout } from '../../../engine/base/real-timers.ts'
@@ -53,7 +52,9 @@ export class Coordinator {
   /** The numbers of the shards that have ever joined. */
   readonly #started = new Set<number>()
   /** A new ledger waits for the tables of all shards. */
-  #merging: { readonly offers: Map<number, Offer>; readonly done: Deferred<boolean> } | undefined
+  #merging:
+    | { readonly offers: Map<number, Offer>; readonly done: PromiseWithResolvers<boolean> }
+    | undefined
   #nextRound: Promise<void> | undefined
   #hasNewOptions = false
   #retry: NodeJS.Timeout | undefined
@@ -61,7 +62,7 @@ export class Coordinator {
 
   constructor(parts: CoordinatorParts) {
     this.#parts = parts
-    if (parts.file.isNew) this.#merging = { offers: new Map(), done: deferred() }
+    if (parts.file.isNew) this.#merging = { offers: new Map(), done: Promise.withResolvers() }
   }
 
   /** What a new process may call. */

@@ -4,7 +4,6 @@
  */
 
 import process from 'node:process'
-import { deferred } from '../../../engine/base/deferred.ts'
 import { AgenaError, describeError } from '../../../engine/base/errors.ts'
 import { namedStderrLogger } from '../../../engine/base/logger.ts'
 import { setInterval } from '../../../engine/base/real-timers.ts'
@@ -17,9 +16,9 @@ import { ignoreOutputErrors, STOP_SIGNALS } from '../stop-signals.ts'
 import { ShardError } from './errors.ts'
 import type { BrokerCalls, FromShard, ShardSettings, ToShard } from './shard-messages.ts'
 
-const settings = deferred<ShardSettings>()
-const stopped = deferred<void>()
-const started = deferred<Broker>()
+const settings = Promise.withResolvers<ShardSettings>()
+const stopped = Promise.withResolvers<void>()
+const started = Promise.withResolvers<Broker>()
 const calls = new RemoteCalls<Coordination>({
   send: (message) => void tell(message),
   otherCode: 'SHARD_FAILED',

@@ -1,7 +1,6 @@
 import { type ChildProcess, fork } from 'node:child_process'
 import { randomUUID } from 'node:crypto'
 import { fileURLToPath } from 'node:url'
-import { deferred } from '../../../engine/base/deferred.ts'
 import { AgenaError } from '../../../engine/base/errors.ts'
 import { performance } from '../../../engine/base/real-timers.ts'
 import { RemoteCalls } from '../../../engine/base/remote-calls.ts'
@@ -41,8 +40,8 @@ export class ShardProcess {
     otherCode: 'SHARD_FAILED',
   })
   readonly #child: ChildProcess
-  readonly #ready = deferred<ShardAddress>()
-  readonly #ended = deferred<string>()
+  readonly #ready = Promise.withResolvers<ShardAddress>()
+  readonly #ended = Promise.withResolvers<string>()
   readonly #health = new ReportedHealth()
   #readyMs: number | undefined
   /** The reason that the shard itself has given for its end. */

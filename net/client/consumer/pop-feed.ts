@@ -1,4 +1,3 @@
-import { type Deferred, deferred } from '../../../engine/base/deferred.ts'
 import { performance, sleep } from '../../../engine/base/real-timers.ts'
 import { MIB } from '../../../engine/base/units.ts'
 import type { PoppedMessage, PopSource } from '../pop/pop-source.ts'
@@ -41,7 +40,7 @@ export class PopFeed {
   #interval: Promise<void> | undefined
   /** Size of the largest message in the last pop. A pop can ask only for a number of them. */
   #messageBytes = FIRST_MESSAGE_BYTES
-  #room: Deferred<void> | undefined
+  #room: PromiseWithResolvers<void> | undefined
   /** The last release, or pop that the broker does not hold. It probably brings messages. */
   #promptPop: Promise<unknown> | undefined
 
@@ -79,7 +78,7 @@ export class PopFeed {
         waitMs = await step
         await this.#interval
       } else {
-        this.#room = deferred()
+        this.#room = Promise.withResolvers()
         await this.#room.promise
       }
     }

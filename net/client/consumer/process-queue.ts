@@ -1,5 +1,4 @@
 import { assert } from '../../../engine/base/assert.ts'
-import { type Deferred, deferred } from '../../../engine/base/deferred.ts'
 import { performance, systemClock } from '../../../engine/base/real-timers.ts'
 
 /** Totals of the messages of one queue that were pulled but not consumed. */
@@ -57,7 +56,7 @@ export class ProcessQueue {
   #mayOverdraw = false
   /** By `performance.now`, which a listener's call has read anyway. */
   #lastConsumeMs = performance.now()
-  #room: Deferred<void> | undefined
+  #room: PromiseWithResolvers<void> | undefined
   /** Number of messages that `#room` waits for room for. */
   #roomCount = 1
 
@@ -129,7 +128,7 @@ export class ProcessQueue {
   async room(count = 1): Promise<void> {
     this.#roomCount = count
     if (this.#isDropped || this.#isBelowLimits()) return
-    this.#room = deferred()
+    this.#room = Promise.withResolvers()
     await this.#room.promise
     this.#room = undefined
   }

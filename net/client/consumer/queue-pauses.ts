@@ -1,5 +1,3 @@
-import { deferred } from '../../../engine/base/deferred.ts'
-
 /** The key that pauses everything. No topic has this name. */
 export const ALL_TOPICS = '*'
 
@@ -11,7 +9,7 @@ export class QueuePauses {
    */
   readonly seeks = new Map<string, Promise<unknown>>()
   readonly #keys = new Set<string>()
-  #resumption = deferred<void>()
+  #resumption = Promise.withResolvers<void>()
 
   get keys(): readonly string[] {
     return [...this.#keys]
@@ -24,7 +22,7 @@ export class QueuePauses {
   resume(key: string): void {
     if (!this.#keys.delete(key)) return
     this.#resumption.resolve()
-    this.#resumption = deferred()
+    this.#resumption = Promise.withResolvers()
   }
 
   has(key: string): boolean {

@@ -1,11 +1,10 @@
-import { type Deferred, deferred } from '../../../engine/base/deferred.ts'
 import type { ProcessHold } from '../../../engine/base/process-hold.ts'
 
 /** Counts the operations in progress, so that a close can wait for their end. */
 export class WorkInProgress {
   readonly #hold: ProcessHold | undefined
   #count = 0
-  #idle: Deferred<void> | undefined
+  #idle: PromiseWithResolvers<void> | undefined
 
   /** `hold` keeps the process alive while an operation is in progress. */
   constructor(hold?: ProcessHold) {
@@ -31,7 +30,7 @@ export class WorkInProgress {
   /** Resolves when no operation is in progress. The caller must prevent new ones. */
   async ended(): Promise<void> {
     if (this.#count === 0) return
-    this.#idle ??= deferred()
+    this.#idle ??= Promise.withResolvers()
     await this.#idle.promise
   }
 }

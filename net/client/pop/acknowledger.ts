@@ -1,4 +1,3 @@
-import { type Deferred, deferred } from '../../../engine/base/deferred.ts'
 import { setImmediate } from '../../../engine/base/real-timers.ts'
 import { toError } from '../../../engine/base/realms.ts'
 import { decodeHeader, encodeHeaderFields, type HeaderInput } from '../../protocol/header-table.ts'
@@ -31,7 +30,7 @@ export interface AcknowledgerOptions {
 /** Acknowledgements that leave in one request. */
 interface AckBatch extends BrokerTopic {
   readonly infos: ExtraInfo[]
-  readonly done: Deferred<void>
+  readonly done: PromiseWithResolvers<void>
 }
 
 /** Largest number of acknowledgements in one request. */
@@ -89,7 +88,7 @@ export class Acknowledger implements ReceiptRequests {
   }
 
   #openBatch(key: string, place: BrokerTopic): AckBatch {
-    const batch: AckBatch = { ...place, infos: [], done: deferred() }
+    const batch: AckBatch = { ...place, infos: [], done: Promise.withResolvers() }
     this.#batches.set(key, batch)
     setImmediate(() => {
       if (this.#batches.get(key) === batch) this.#batches.delete(key)

@@ -5,7 +5,6 @@
  */
 
 import { randomUUID } from 'node:crypto'
-import { type Deferred, deferred } from '../../../engine/base/deferred.ts'
 import { describeError } from '../../../engine/base/errors.ts'
 import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
@@ -95,7 +94,7 @@ export function createReply(
 /** Requests of one producer that wait for their replies. */
 export class PendingReplies {
   readonly #log: LimitedLogger
-  readonly #waiting = new Map<string, Deferred<ReplyMessage>>()
+  readonly #waiting = new Map<string, PromiseWithResolvers<ReplyMessage>>()
 
   constructor(logger: Logger) {
     this.#log = new LimitedLogger(logger)
@@ -118,7 +117,7 @@ export class PendingReplies {
       [PropertyName.MESSAGE_REPLY_TO_CLIENT, clientId],
       [PropertyName.MESSAGE_TTL, String(timeoutMs)],
     ])
-    const reply = deferred<ReplyMessage>()
+    const reply = Promise.withResolvers<ReplyMessage>()
     this.#waiting.set(correlationId, reply)
     let isSent = false
     const timer = setTimeout(

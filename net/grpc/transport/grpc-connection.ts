@@ -1,6 +1,5 @@
 /** Joins a socket, HTTP/2 and the calls on it. All responses of a tick leave in one write. */
 import { isIP } from 'node:net'
-import { deferred } from '../../../engine/base/deferred.ts'
 import { describeError } from '../../../engine/base/errors.ts'
 import type { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import {
@@ -63,7 +62,7 @@ export class GrpcConnection implements CallConnection, RequestHandler, YieldingC
   readonly #socket: ClientSocket
   readonly #output: ConnectionOutput
   readonly #watch: TrafficWatch
-  readonly #closed = deferred<void>()
+  readonly #closed = Promise.withResolvers<void>()
   #isPaused = false
   #isEnded = false
   /** Since the last sweep. */

@@ -1,5 +1,4 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
-import { deferred } from '../../../engine/base/deferred.ts'
 import { within } from '../../../engine/base/within.ts'
 import { useFakeTimers, useRealTimers } from '../../helpers/product-timers.ts'
 
@@ -13,7 +12,7 @@ test('passes a timely result or failure on, and leaves no timer', async () => {
 })
 
 test.each([1_000, -5])('gives up after %i ms, and ignores a later failure', async (waitMs) => {
-  const work = deferred<number>()
+  const work = Promise.withResolvers<number>()
   const result = within(waitMs, work.promise)
   vi.advanceTimersByTime(Math.max(0, waitMs))
   expect(await result).toBeUndefined()

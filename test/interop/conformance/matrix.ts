@@ -1,6 +1,5 @@
 import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
-import { deferred } from '../../../engine/base/deferred.ts'
 import { freeBrokerPort, freePort } from '../../../scripts/java/free-ports.ts'
 import { startAgena } from '../agena-peers.ts'
 import type { Cluster, Side } from '../cluster.ts'
@@ -33,7 +32,7 @@ class MatrixBroker {
   readonly #side: Side
   readonly #scratch: string
   readonly #settings: Readonly<Record<string, string>>
-  readonly #restarted = deferred<void>()
+  readonly #restarted = Promise.withResolvers<void>()
   #restartRequests = 0
   #ports: { readonly nameServer: number; readonly broker: number } | undefined
 

@@ -1,6 +1,5 @@
 import { join } from 'node:path'
 import { afterAll, beforeAll, test } from 'vitest'
-import { type Deferred, deferred } from '../../../engine/base/deferred.ts'
 import { isLong } from '../../helpers/crash-lane.ts'
 import { findProgram } from '../../helpers/server-program.ts'
 import { makeScratch, type Scratch } from '../lane.ts'
@@ -119,9 +118,9 @@ async function expectSuccess(scenario: Scenario, opened: Stage): Promise<void> {
 
 /** Runs `action` once for every `count` calls, which all wait for it. */
 function barrier<T>(count: number, action: (value: T) => Promise<void>): typeof action {
-  let waiting: Deferred<void>[] = []
+  let waiting: PromiseWithResolvers<void>[] = []
   return async (value) => {
-    const own = deferred<void>()
+    const own = Promise.withResolvers<void>()
     if (waiting.push(own) < count) return own.promise
     const all = waiting
     waiting = []

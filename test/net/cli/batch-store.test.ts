@@ -6,7 +6,6 @@ import { BATCH_QUEUE_UNIT_BYTES } from '../../../engine/format/batch-queue-forma
 import { inspectStore } from '../../../net/cli/inspect/inspect-store.ts'
 import { messagesOf } from '../../../net/cli/transfer/export-topic.ts'
 import { verifyStore } from '../../../workers/recovery/verify-store.ts'
-import { collected } from '../../helpers/collected.ts'
 import { SteppedStore } from '../../helpers/stepped-store.ts'
 import { type TemporaryFolder, temporaryFolder } from '../../helpers/temporary-folder.ts'
 
@@ -46,7 +45,7 @@ test('is exported message by message, also from the middle of a batch', async ()
   const bodies = async (from: number, to: number) => {
     const range = { from: { offset: from }, to: { offset: to } }
     const request = { directory: folder.path, topic: 'T', queueId: undefined, ...range }
-    return (await collected(messagesOf(request))).map(({ body, queueOffset }) => [
+    return (await Array.fromAsync(messagesOf(request))).map(({ body, queueOffset }) => [
       queueOffset,
       body.toString(),
     ])

@@ -8,7 +8,6 @@ import { exportTopic, messagesOf } from '../../../net/cli/transfer/export-topic.
 import { openReader, openStore } from '../../../workers/index.ts'
 import { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { callAgena } from '../../helpers/called-agena.ts'
-import { collected } from '../../helpers/collected.ts'
 import { flipByte } from '../../helpers/damage.ts'
 import { temporaryFolder } from '../../helpers/temporary-folder.ts'
 
@@ -77,7 +76,7 @@ test.each([
   if (call === 'trim') await store.trim({ before: store.writtenOffset })
   else await store.truncate({ topic: 'Orders', from: 300 })
   await store.appendBatch(orders(600))
-  await expect(collected(messages)).rejects.toMatchObject({ code })
+  await expect(Array.fromAsync(messages)).rejects.toMatchObject({ code })
 })
 
 test('it fails when a later shard is trimmed while the first one is printed', async () => {
@@ -101,7 +100,7 @@ test('it fails when a later queue is trimmed, also if it starts at a time', asyn
   const messages = messagesOf({ ...requestOf(folder.path), from: { timestampMs: 1 } })
   await messages.next()
   await store.trim({ before: Infinity })
-  await expect(collected(messages)).rejects.toMatchObject(GONE)
+  await expect(Array.fromAsync(messages)).rejects.toMatchObject(GONE)
 })
 
 test('a deleted topic fails a running export, and is gone for later ones and readers', async () => {
@@ -111,7 +110,7 @@ test('a deleted topic fails a running export, and is gone for later ones and rea
   const messages = scan(folder.path)
   await messages.next()
   await store.deleteTopic('Orders')
-  await expect(collected(messages)).rejects.toMatchObject(GONE)
+  await expect(Array.fromAsync(messages)).rejects.toMatchObject(GONE)
   expect((await exported(folder.path)).stderr).toContain('TRANSFER_TOPIC_UNKNOWN')
   await using reader = await openReader(folder.path)
   expect(await reader.queues()).toEqual([])

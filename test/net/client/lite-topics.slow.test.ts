@@ -1,6 +1,5 @@
 /** Goal: the client, the commands and the console handle the lite topics of several brokers. */
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { deferred } from '../../../engine/base/deferred.ts'
 import {
   PushConsumer,
   SimpleConsumer,
@@ -55,7 +54,7 @@ test.each([
   await Promise.all(names.map((name) => chats.send(...bodiesOf(name))))
   const called = new Set<string>()
   const consumed: string[] = []
-  const recovery = deferred<void>()
+  const recovery = Promise.withResolvers<void>()
   let isStuck = true
   await using _consumer = await PushConsumer.start({
     ...chats.options,
@@ -88,7 +87,7 @@ test('a slow name holds up no other when the broker delivers it again', OPTIONS,
   await using chats = await openChats(place)
   const { agena, group, topic } = chats
   await chats.send(...Array.from({ length: 8 }, (_, at) => `slow:${at}`))
-  const recovery = deferred<void>()
+  const recovery = Promise.withResolvers<void>()
   const consumed: string[] = []
   let signal: AbortSignal | undefined
   await using _consumer = await PushConsumer.start({

@@ -1,7 +1,6 @@
 /** Goal: the addresses in a route, by endpoint, client and `grpcRoutes`. */
 import { promises as dns } from 'node:dns'
 import { expect, test, vi } from 'vitest'
-import { deferred } from '../../../engine/base/deferred.ts'
 import { silentLogger } from '../../../engine/base/logger.ts'
 import { BrokerEndpoints } from '../../../net/grpc/calls/broker-endpoints.ts'
 import { HostNames } from '../../../net/grpc/calls/host-names.ts'
@@ -106,7 +105,7 @@ test('a resolver that hangs gets one lookup, and holds up no route', async () =>
   fakeDns(RECORDS)
   const names = new HostNames()
   await names.addressesOf('a.test')
-  const hanging = deferred<never>()
+  const hanging = Promise.withResolvers<never>()
   const lookups = vi.mocked(dns.lookup).mockClear().mockReturnValue(hanging.promise)
   const found = await Promise.all(
     ['x.test', 'y.test', 'a.test'].map((one) => names.addressesOf(one)),

@@ -4,7 +4,6 @@
  */
 import { readFileSync } from 'node:fs'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { deferred } from '../../../engine/base/deferred.ts'
 import { GrpcCluster } from '../../../net/broker/grpc/grpc-cluster.ts'
 import { type BrokerOptions, parseBrokerConfig } from '../../../net/broker/options/broker-config.ts'
 import { SHARD_KEY_VARIABLE } from '../../../net/protocol/grpc-port.ts'
@@ -269,7 +268,7 @@ test('a termination reaches a broker that is too slow for the response to the cl
   await toA.introduce(consumerSettings('G', 'Orders')).next('settings')
   await toB.send('Orders', 'slow')
   const [message] = await toA.receive('G', 'Orders', 1, { ...AT_B, autoRenew: true })
-  const master = deferred<string>()
+  const master = Promise.withResolvers<string>()
   using _ = vi.spyOn(GrpcCluster.prototype, 'masterOf').mockReturnValue(master.promise)
   expect((await toA.ask('NotifyClientTermination', { group })).status.code).toBe('OK')
   toA[Symbol.dispose]()

@@ -5,7 +5,6 @@
 import { readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test, vi } from 'vitest'
-import { deferred } from '../../../engine/base/deferred.ts'
 import { javaHash } from '../../../engine/format/java-hash.ts'
 import { TopicLayouts } from '../../../net/broker/grpc/topic-layouts.ts'
 import { Producer, silentLogger } from '../../../net/client/index.ts'
@@ -192,7 +191,7 @@ test('a route does not wait for the save of its layout', async () => {
   const { start } = await prepare(folder.path)
   await using b = await start('b')
   await using a = await start('a')
-  const stalled = deferred<boolean>()
+  const stalled = Promise.withResolvers<boolean>()
   using save = vi.spyOn(TopicLayouts.prototype, 'save').mockReturnValue(stalled.promise)
   try {
     for (const one of [a, b]) await createTopic(one, 'FIFO', { topic: 'New' })

@@ -11,7 +11,6 @@ import {
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 import * as fc from 'fast-check'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { deferred } from '../../../engine/base/deferred.ts'
 import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import { silentLogger } from '../../../engine/base/logger.ts'
 import { KIB, MIB } from '../../../engine/base/units.ts'
@@ -73,7 +72,7 @@ async function start(serveFirst?: (socket: Socket) => void) {
   })
   /** Overwrites its request, as the next read does. @returns the echo, or why there is none */
   const ask = async (text: string, more: Partial<Call> = {}): Promise<string> => {
-    const { promise, resolve } = deferred<Buffer[] | string>()
+    const { promise, resolve } = Promise.withResolvers<Buffer[] | string>()
     const request = Buffer.from(text)
     links.exchange('b', { ...CALL, ...more } as Call, request, resolve)
     request.fill(0)
@@ -117,7 +116,7 @@ test('the calls of a tick leave in one write', async () => {
 test('no call passes one that waits for the address of its master', async () => {
   const { ask, cluster, seen, sockets } = await start()
   await ask('', { clientId: '1' })
-  const master = deferred<string>()
+  const master = Promise.withResolvers<string>()
   vi.spyOn(cluster, 'masterOf').mockReturnValueOnce(master.promise)
   const asked = ['2', '3'].map((clientId) => ask(clientId, { clientId }))
   expect(await ask('', { leftMs: 20 })).toBe('no response in 10 ms')
@@ -179,7 +178,7 @@ test("headers, which need no window, count for the port's memory", async () => {
 
 test('a link stays while its peer responds to pings, and ends when it is idle', async () => {
   const { ask, budget, links, sockets } = await start()
-  const closed = deferred<() => void>()
+  const closed = Promise.withResolvers<() => void>()
   const waiting = ask('', { clientId: 'waiting', onClose: closed.resolve })
   await ask('')
   using receive = vi.spyOn(Http2Client.prototype, 'receive')

@@ -6,7 +6,6 @@ import { once } from 'node:events'
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 import { PassThrough } from 'node:stream'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { deferred } from '../../../engine/base/deferred.ts'
 import { silentLogger } from '../../../engine/base/logger.ts'
 import { Relay } from '../../../net/broker/grpc/relay.ts'
 import type { Ticket } from '../../../net/broker/grpc/tickets.ts'
@@ -42,7 +41,7 @@ async function slaveOfSilentMaster() {
     tls: {},
   }
   const replicas = { member: { masterAddress: '127.0.0.1:1' } }
-  const issued = deferred<Ticket>()
+  const issued = Promise.withResolvers<Ticket>()
   const tickets = { request: () => issued.promise }
   const given = [parts, replicas, tickets] as unknown as ConstructorParameters<typeof Relay>
   const relay = new Relay(...given)

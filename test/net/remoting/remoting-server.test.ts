@@ -4,7 +4,6 @@
  * Method: a server on loopback, with a client or with a peer whose bytes the test writes.
  */
 import { describe, expect, test } from 'vitest'
-import { deferred } from '../../../engine/base/deferred.ts'
 import { encodeFrame } from '../../../net/remoting/command-codec.ts'
 import type { Connection } from '../../../net/remoting/connection.ts'
 import { RemotingClient } from '../../../net/remoting/remoting-client.ts'
@@ -96,7 +95,7 @@ describe('answers', () => {
   })
 
   test('the order of answers is the order in which they were sent', async () => {
-    const gate = deferred<void>()
+    const gate = Promise.withResolvers<void>()
     const handler: RequestHandler = async (request) => {
       if (request.opaque === 1) await gate.promise
       else gate.resolve()
@@ -248,8 +247,8 @@ describe('pushes', () => {
 
 describe('closing', () => {
   test('close waits for requests in progress and delivers their answers', async () => {
-    const begun = deferred<void>()
-    const gate = deferred<void>()
+    const begun = Promise.withResolvers<void>()
+    const gate = Promise.withResolvers<void>()
     const handler: RequestHandler = async (request) => {
       begun.resolve()
       await gate.promise
@@ -269,7 +268,7 @@ describe('closing', () => {
   })
 
   test('close does not wait for ever for a handler that never answers', async () => {
-    const begun = deferred<void>()
+    const begun = Promise.withResolvers<void>()
     const { server, peer } = await serveRaw(
       routesOf(() => {
         begun.resolve()
@@ -284,7 +283,7 @@ describe('closing', () => {
   })
 
   test('destroy ends at once with its reason, also while closing', async () => {
-    const begun = deferred<void>()
+    const begun = Promise.withResolvers<void>()
     const reasons: (Error | undefined)[] = []
     const { server, peer } = await serveRaw(
       routesOf(

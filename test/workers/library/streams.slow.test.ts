@@ -15,7 +15,6 @@ import {
   StoreConflict,
 } from '../../../workers/index.ts'
 import { StoreSource } from '../../../workers/library/store-source.ts'
-import { collected } from '../../helpers/collected.ts'
 import { requestOf } from '../../helpers/request-of.ts'
 import { sendFields } from '../../helpers/running-standalone.ts'
 import { temporaryFolder } from '../../helpers/temporary-folder.ts'
@@ -26,13 +25,13 @@ const ANN = { topic, stream: 'ann' }
 const FORGED = { INNER_MULTI_DISPATCH: '%LMQ%$accounts$ann', INNER_MULTI_QUEUE_OFFSET: '1' }
 
 const bodiesOf = async (scan: AsyncIterable<LogRecord>) =>
-  (await collected(scan)).map(({ body }) => body.toString())
+  (await Array.fromAsync(scan)).map(({ body }) => body.toString())
 
 /** Through a backup, whose streams are rebuilt from the log. */
 async function rebuiltRanges(store: LogStore, parent: string): Promise<unknown[]> {
   await store.backup(join(parent, 'copy'))
   await using copy = await openStore(join(parent, 'copy'), SMALL)
-  return await collected(copy.streams(topic))
+  return await Array.fromAsync(copy.streams(topic))
 }
 
 test('any text names a stream of its own, in each topic', async () => {
@@ -64,10 +63,10 @@ test('any text names a stream of its own, in each topic', async () => {
   await using reader = await openReader(folder.path)
   for (const source of [store, reader]) {
     for (const name of given) {
-      const found = await collected(source.scan(name))
+      const found = await Array.fromAsync(source.scan(name))
       expect(found).toMatchObject([{ ...name, streamOffset: 0, body: Buffer.from(name.stream) }])
     }
-    const listed = await collected(source.streams('a'))
+    const listed = await Array.fromAsync(source.streams('a'))
     expect(listed.map(({ stream }) => stream).sort()).toEqual([...names, 'b$7'].sort())
     expect(await source.range({ topic: 'a', stream: 'none' })).toEqual({
       minOffset: 0,
@@ -131,15 +130,15 @@ test('a commit over streams, queues and positions is whole or absent', async () 
   }
   await expect(commit(0, 0)).rejects.toBeInstanceOf(StoreConflict)
   await expect(commit(1, 1)).rejects.toMatchObject({ stream: 'cy', actualOffset: 0 })
-  expect([store.range().maxOffset, await collected(store.streams(topic))]).toEqual([0, []])
+  expect([store.range().maxOffset, await Array.fromAsync(store.streams(topic))]).toEqual([0, []])
   expect((await commit(1, 0)).map(({ streamOffset }) => streamOffset)).toEqual([0, 0, 1, undefined])
   expect(
-    (await collected(ann.scan())).map(({ value, streamOffset }) => [streamOffset, value]),
+    (await Array.fromAsync(ann.scan())).map(({ value, streamOffset }) => [streamOffset, value]),
   ).toEqual([
     [0, 1],
     [1, 3],
   ])
-  const ordered = await collected(store.scan({ topic }))
+  const ordered = await Array.fromAsync(store.scan({ topic }))
   expect(ordered.map((one) => `${one.stream} ${one.streamOffset}`)).toEqual([
     'ann 0',
     'bob 0',
@@ -163,7 +162,7 @@ test('a scan of a stream takes times, ends and signals, over many pages', async 
   await vi.waitUntil(async () => (await reader.range(ANN)).maxOffset === 4500)
   for (const stream of [ann, reader.stream<number>(topic, 'ann')]) {
     const ends = async (range: ScanRange) => {
-      const values = (await collected(stream.scan(range))).map(({ value }) => value)
+      const values = (await Array.fromAsync(stream.scan(range))).map(({ value }) => value)
       return [values[0], values.at(-1), values.length]
     }
     expect(await ends({})).toEqual([0, 4499, 4500])
@@ -233,7 +232,7 @@ test('copies and properties of callers never set the offsets of a stream', async
   using folder = temporaryFolder('streams')
   await using store = await openStore(join(folder.path, 'store'), SMALL)
   await store.append({ ...ANN, body: 'one', keys: ['k'], properties: { city: '杭州' } })
-  const [record] = await collected(store.scan(ANN))
+  const [record] = await Array.fromAsync(store.scan(ANN))
   const [message] = await store.query(topic, 'k')
   expect([...record!.properties.keys()]).toEqual(['city', 'KEYS'])
   expect(message).toMatchObject({ ...ANN, streamOffset: 0 })
@@ -245,7 +244,7 @@ test('copies and properties of callers never set the offsets of a stream', async
   })
   expect(await store.append(record!)).toMatchObject({ streamOffset: 1 })
   await store.append({ ...message!, stream: 'bob', properties: FORGED })
-  const found = await collected(store.scan({ topic, from: 1 }))
+  const found = await Array.fromAsync(store.scan({ topic, from: 1 }))
   expect(found.map((one) => [one.stream, one.streamOffset, one.properties.size])).toEqual([
     [undefined, undefined, 0],
     [undefined, undefined, 2],
@@ -286,7 +285,7 @@ test("a broker's re-sends, retries and dead letters add to no stream", async () 
     expect(responses[0]!.body?.toString()).toContain('%LMQ%$accounts$ann')
   }
   await using store = await openStore(dataDirectory, SMALL)
-  const records = await collected(store.scan())
+  const records = await Array.fromAsync(store.scan())
   expect(records.length).toBeGreaterThanOrEqual(4)
   expect(records.filter(({ stream }) => stream !== undefined)).toHaveLength(1)
   expect(await store.append({ ...ANN, body: 'two' })).toMatchObject({ streamOffset: 1 })

@@ -1,7 +1,6 @@
 /** A read that hangs delays only the readers of its data, in the pool and in the thread. */
 import { setEnvironmentData } from 'node:worker_threads'
 import { expect, it } from 'vitest'
-import { deferred } from '../../../engine/base/deferred.ts'
 import { KIB, MIB } from '../../../engine/base/units.ts'
 import { LoadPool } from '../../../workers/read/load-pool.ts'
 import { Loader } from '../../../workers/read/loader.ts'
@@ -31,7 +30,7 @@ const UNREACHABLE_THREAD = `
 
 /** Reads of the first `hangingBytes` wait for `end`. */
 function hangingPool(hangingBytes: number) {
-  const end = deferred<boolean>()
+  const end = Promise.withResolvers<boolean>()
   const pool = new LoadPool(({ position }) =>
     position < hangingBytes ? end.promise : Promise.resolve(true),
   )

@@ -9,7 +9,6 @@ import { messagesIn } from '../../../engine/format/stored-message.ts'
 import { RequestCode } from '../../../net/protocol/request-code.ts'
 import { openStore } from '../../../workers/index.ts'
 import { Loader } from '../../../workers/read/loader.ts'
-import { collected } from '../../helpers/collected.ts'
 import { LIES, lyingHints } from '../../helpers/lying-hints.ts'
 import { lyingLoader } from '../../helpers/lying-loader.ts'
 import { popFields } from '../../helpers/pop-requests.ts'
@@ -61,7 +60,7 @@ describe.each(LIES)('with hints that answer: %s', (lie) => {
     using _hints = lyingHints(new SeededRandom(), lie)
     await using store = await openStore(folder.path, { size: 'small' })
     for (const options of [{}, { topic: 'T' }, { topic: 'T', stream: 'ann' }]) {
-      const records = await collected(store.scan(options))
+      const records = await Array.fromAsync(store.scan(options))
       expect(records.map(({ body }) => body.toString())).toEqual(BODIES)
     }
   })

@@ -1,7 +1,6 @@
 /** All that a view of a store shows, and the same from a list of what was written. */
 import { crc32 } from 'node:zlib'
 import type { LogReader, LogStore } from '../../../workers/index.ts'
-import { collected } from '../../helpers/collected.ts'
 
 /** The first two have the same length. A broker cannot serve the last. */
 export const TOPICS = ['invoices', 'payments', '订单']
@@ -55,12 +54,13 @@ export async function contentsOf(view: LogStore | LogReader): Promise<Contents> 
   const range = await view.range()
   const sequences: Contents['sequences'] = {}
   for (const { minOffset, maxOffset, ...queue } of await view.queues()) {
-    const rows = (await collected(view.scan(queue))).map(rowOf)
+    const rows = (await Array.fromAsync(view.scan(queue))).map(rowOf)
     sequences[queueKey(queue)] = { minOffset, maxOffset, rows }
   }
   for (const topic of TOPICS) {
-    for (const { stream, minOffset, maxOffset } of await collected(view.streams(topic))) {
-      const events = minOffset < maxOffset ? await collected(view.scan({ topic, stream })) : []
+    for (const { stream, minOffset, maxOffset } of await Array.fromAsync(view.streams(topic))) {
+      const events =
+        minOffset < maxOffset ? await Array.fromAsync(view.scan({ topic, stream })) : []
       const rows = events.map((event) => `${event.streamOffset}, ${rowOf(event)}`)
       sequences[streamKey(topic, stream)] = { minOffset, maxOffset, rows }
     }

@@ -9,7 +9,6 @@ import { exportedLine } from '../../../net/cli/transfer/exported-message.ts'
 import { importMessages } from '../../../net/cli/transfer/import-messages.ts'
 import { RequestCode } from '../../../net/protocol/request-code.ts'
 import { type LogStoreOptions, openStore } from '../../../workers/index.ts'
-import { collected } from '../../helpers/collected.ts'
 import { pullFields, type RunningStandalone } from '../../helpers/running-standalone.ts'
 import { until } from '../../helpers/until.ts'
 import { type Contents, contentsOf, type Message, rowOf } from './contents.ts'
@@ -40,7 +39,7 @@ export async function contentsAt(root: string, options: LogStoreOptions): Promis
 export async function exported(directory: string, topic: string): Promise<StoredMessage[]> {
   const whole = { queueId: undefined, from: undefined, to: undefined }
   try {
-    return await collected(messagesOf({ directory, topic, ...whole }))
+    return await Array.fromAsync(messagesOf({ directory, topic, ...whole }))
   } catch (error) {
     if ((error as { code?: string }).code === 'TRANSFER_TOPIC_UNKNOWN') return []
     throw error
@@ -57,7 +56,7 @@ export async function imported(
   const lines = await Promise.all(messages.map((message) => exportedLine(message)))
   await importMessages(Readable.from([Buffer.from(lines.join('\n'))]), root, undefined)
   await using store = await openStore(root, options)
-  return await collected(store.scan())
+  return await Array.fromAsync(store.scan())
 }
 
 /** The bodies in each queue and stream. An import gives them new offsets. */

@@ -1,5 +1,4 @@
 /** A push consumer of lite topics, some of which are slow or fail. The others have to go on. */
-import { type Deferred, deferred } from '../../../../engine/base/deferred.ts'
 import { PushConsumer } from '../../../../net/client/index.ts'
 import { defaultSubscriptionGroup } from '../../../../net/protocol/subscription-group.ts'
 import { type Capability, operation } from '../capability.ts'
@@ -18,7 +17,7 @@ export class LiteIsolation implements Capability {
   /** The names for which the listener has been called. */
   readonly #called = new Set<string>()
   /** Given while names are stuck. */
-  #recovery: Deferred<void> | undefined
+  #recovery: PromiseWithResolvers<void> | undefined
   #consumer: PushConsumer | undefined
 
   readonly operations = {
@@ -28,7 +27,7 @@ export class LiteIsolation implements Capability {
       choices: { name: ['slow', 'failing'] },
       run: async ({ name }) => {
         this.#consumer ??= await this.#startConsumer()
-        this.#recovery ??= deferred()
+        this.#recovery ??= Promise.withResolvers()
         for (let at = 0; at < COUNT_MAX; at += 1) await this.#send(name)
         return this.#insist(async () => this.#called.has(name) || `${name} is not delivered`)
       },

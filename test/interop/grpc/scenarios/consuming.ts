@@ -1,6 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect } from 'vitest'
-import { deferred } from '../../../../engine/base/deferred.ts'
 import { SeededRandom } from '../../../helpers/seeded-random.ts'
 import { waitFor } from '../../wait-for.ts'
 import { type GrpcProducer, INVISIBLE_MS_MIN } from '../driver.ts'
@@ -252,11 +251,11 @@ export const fifoTakeover: Scenario = {
     const { topic, group, producer } = await prepareFifo(stage)
     const consumed: Incoming[] = []
     const consume = collectInto(consumed)
-    const stuck = deferred<void>()
+    const stuck = Promise.withResolvers<void>()
     const hang = (message: Incoming): ConsumeResult | Promise<never> => {
       if (message.body !== STEPS[3]) return consume(message)
       stuck.resolve()
-      return deferred<never>().promise
+      return Promise.withResolvers<never>().promise
     }
     const driver = await stage.startDriver()
     await stage.pushConsumer(topic, hang, { group, driver })

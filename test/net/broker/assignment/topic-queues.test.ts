@@ -1,6 +1,5 @@
 /** Goal: a name server that fails delays one route, and gets one line in the log. */
 import { expect, test, vi } from 'vitest'
-import { deferred } from '../../../../engine/base/deferred.ts'
 import { nextTurn, performance } from '../../../../engine/base/real-timers.ts'
 import { TopicQueues } from '../../../../net/broker/assignment/topic-queues.ts'
 import { silentLogger } from '../../../../net/client/index.ts'
@@ -56,7 +55,7 @@ test('the first name server is asked again when it is back, and delays nobody be
   expect(await askedAt(0)).toEqual([A, B])
   expect(await askedAt(1_000)).toEqual([B])
   expect(await askedAt(10_000)).toEqual([A, B])
-  const hanging = deferred<void>()
+  const hanging = Promise.withResolvers<void>()
   ofFirst = () => hanging.promise
   expect(await askedAt(20_000)).toEqual([A, B])
   expect(await askedAt(20_001)).toEqual([B])

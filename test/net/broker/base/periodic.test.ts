@@ -1,11 +1,10 @@
 import { expect, test } from 'vitest'
-import { deferred } from '../../../../engine/base/deferred.ts'
 import { silentLogger } from '../../../../engine/base/logger.ts'
 import { startPeriodic } from '../../../../net/broker/base/periodic.ts'
 
 test('a stop waits for the call in progress, and none follows', async () => {
-  const begun = deferred<void>()
-  const work = deferred<void>()
+  const begun = Promise.withResolvers<void>()
+  const work = Promise.withResolvers<void>()
   let count = 0
   const task = (): Promise<void> => {
     count += 1
@@ -27,7 +26,7 @@ test('a stop waits for the call in progress, and none follows', async () => {
 
 test('a task that throws is called again', async () => {
   let count = 0
-  const again = deferred<void>()
+  const again = Promise.withResolvers<void>()
   const periodic = startPeriodic(
     'the test',
     1,

@@ -4,7 +4,6 @@
  * Method: a broker on loopback, and members that answer, refuse, or are gone.
  */
 import { afterAll, afterEach, beforeEach, expect, test } from 'vitest'
-import { deferred } from '../../../../engine/base/deferred.ts'
 import { messagesIn } from '../../../../engine/format/stored-message.ts'
 import { ConsumerList } from '../../../../net/protocol/consumer-list.ts'
 import { GetConsumerStatusBody } from '../../../../net/protocol/consumer-status.ts'
@@ -64,7 +63,7 @@ test('running info is the answer of the client that was named', async () => {
 })
 
 test('a client is asked one thing at a time, other clients meanwhile', async () => {
-  const answered = deferred<void>()
+  const answered = Promise.withResolvers<void>()
   const slow = await join('slow', async (request) => {
     await answered.promise
     return createResponse(request, ResponseCode.SUCCESS)

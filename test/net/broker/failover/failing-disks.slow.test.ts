@@ -2,7 +2,6 @@
 
 import { mkdirSync, rmSync, symlinkSync, truncateSync } from 'node:fs'
 import { expect, test, vi } from 'vitest'
-import { deferred } from '../../../../engine/base/deferred.ts'
 import { StoreError } from '../../../../engine/base/errors.ts'
 import { DiskReserve } from '../../../../engine/file/disk-reserve.ts'
 import { nodeFileSystem } from '../../../../engine/file/node-file-system.ts'
@@ -105,7 +104,7 @@ test('an elected member that cannot save its epoch hands over', async () => {
 
 test('so does one whose disk hangs while it saves its epoch', async () => {
   await using group = await BrokerGroup.start(['syncFlushTimeout=100'])
-  const disk = deferred<void>()
+  const disk = Promise.withResolvers<void>()
   using _ = vi.spyOn(EpochFile.prototype, 'prepare').mockReturnValueOnce(disk.promise)
   await group.failOver().finally(disk.resolve)
   expect(group.master).toBe('three')

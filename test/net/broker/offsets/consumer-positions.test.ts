@@ -4,7 +4,6 @@
  * Method: members that talk to a broker over the wire, like Java's consumers.
  */
 import { afterAll, afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
-import { deferred } from '../../../../engine/base/deferred.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { ResponseCode } from '../../../../net/protocol/response-code.ts'
 import type { RemotingCommand } from '../../../../net/remoting/remoting-command.ts'
@@ -125,7 +124,7 @@ describe('a pull beyond the end of a queue', () => {
 })
 
 test('no pull is served from the messages of a deleted topic of the same name', async () => {
-  const deletion = deferred<void>()
+  const deletion = Promise.withResolvers<void>()
   vi.spyOn(running.server.broker.store, 'deleteTopic').mockReturnValueOnce(deletion.promise)
   const deleted = member.ask(RequestCode.DELETE_TOPIC_IN_BROKER, { topic })
   const remarkOfPull = async () => {

@@ -4,7 +4,6 @@
  * longer than a test may take, and no message comes unless the rule sends one.
  */
 import { afterAll, describe, expect, test } from 'vitest'
-import { deferred } from '../../../../engine/base/deferred.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { ResponseCode } from '../../../../net/protocol/response-code.ts'
 import type { RemotingCommand } from '../../../../net/remoting/remoting-command.ts'
@@ -151,7 +150,7 @@ function stallDisk(): Disposable {
   const reader = secured.running.server.broker.store.reads
   const { source } = reader
   const { startOffset, trustedOffset, verified } = source
-  const { promise, resolve } = deferred<void>()
+  const { promise, resolve } = Promise.withResolvers<void>()
   const stalled = { find: () => undefined, noteRead: () => undefined, load: () => promise }
   reader.source = { startOffset, trustedOffset, verified, ...stalled }
   return {

@@ -1,5 +1,4 @@
 import { expect, test } from 'vitest'
-import { type Deferred, deferred } from '../../../../engine/base/deferred.ts'
 import { sleep } from '../../../../engine/base/real-timers.ts'
 import { inTurn } from '../../../../net/broker/query/look-up-turns.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
@@ -7,9 +6,9 @@ import type { Connection } from '../../../../net/remoting/connection.ts'
 import { createRequest, type RemotingCommand } from '../../../../net/remoting/remoting-command.ts'
 
 test('four look-ups wait at a time, and the end of any starts the next', async () => {
-  const reads: Deferred<RemotingCommand>[] = []
+  const reads: PromiseWithResolvers<RemotingCommand>[] = []
   const handle = inTurn(() => {
-    reads.push(deferred())
+    reads.push(Promise.withResolvers())
     return reads.at(-1)!.promise
   })
   const connection = { status: 'open' } as Connection

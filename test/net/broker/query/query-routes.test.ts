@@ -1,6 +1,5 @@
 /** Look-ups of queue offsets and of messages by time, key and id, over the wire. */
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
-import { deferred } from '../../../../engine/base/deferred.ts'
 import { MIB } from '../../../../engine/base/units.ts'
 import { encodeProperties } from '../../../../engine/format/properties-codec.ts'
 import { messagesIn } from '../../../../engine/format/stored-message.ts'
@@ -137,7 +136,7 @@ describe('a look-up by key', () => {
     const { store } = running.server.broker
     const message = [...messagesIn((await running.ask(QUERY_MESSAGE, query('rare'))).body)][0]!
     const fields = { ...query('rare'), offset: message.physicalOffset }
-    const disk = deferred<void>()
+    const disk = Promise.withResolvers<void>()
     const readRecord = store.readRecord.bind(store)
     using reads = vi.spyOn(store, 'readRecord')
     reads.mockImplementationOnce((offset) => disk.promise.then(() => readRecord(offset)))

@@ -3,7 +3,6 @@
  * Method: tables that the broker does not know, and a source and a log that the test drives.
  */
 import { expect, test } from 'vitest'
-import { deferred } from '../../../../engine/base/deferred.ts'
 import { silentLogger } from '../../../../engine/base/logger.ts'
 import type { ReplicatedTable } from '../../../../net/broker/base/table.ts'
 import { TableJournal } from '../../../../net/broker/base/table-journal.ts'
@@ -32,7 +31,7 @@ function tableOf(kind: ReplicatedTable['kind']) {
 
 function startCopy() {
   const tables = [tableOf('decisions'), tableOf('progress')] as const
-  const written = deferred<void>()
+  const written = Promise.withResolvers<void>()
   const log = { writtenOffset: 0 }
   const store = { log, progress: { whenWritten: () => written.promise } }
   const seen = { fetchCount: 0, acknowledged: 0 }

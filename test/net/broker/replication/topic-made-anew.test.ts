@@ -6,7 +6,6 @@
 import { once } from 'node:events'
 import { type AddressInfo, connect, createServer } from 'node:net'
 import { expect, test } from 'vitest'
-import { deferred } from '../../../../engine/base/deferred.ts'
 import type { BrokerStore } from '../../../../net/broker/broker-store.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import type { ReadResult } from '../../../../workers/store/threaded-store.ts'
@@ -19,8 +18,8 @@ const QUEUE_COUNT = 4
 
 /** Passes connections on to the master, and holds back its first answer of a kind. */
 async function startHolding(targetPort: number, isHeld: (answer: string) => boolean) {
-  const held = deferred<void>()
-  const released = deferred<void>()
+  const held = Promise.withResolvers<void>()
+  const released = Promise.withResolvers<void>()
   let isOver = false
   const server = createServer((near) => {
     const far = connect({ host: '127.0.0.1', port: targetPort })

@@ -11,7 +11,6 @@ import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { ResponseCode } from '../../../../net/protocol/response-code.ts'
 import { TopicExpiry } from '../../../../workers/retention/topic-expiry.ts'
 import { BrokerPair } from '../../../helpers/broker-pair.ts'
-import { collected } from '../../../helpers/collected.ts'
 import { type Fields, requestOf } from '../../../helpers/request-of.ts'
 import { pullFields, sendFields } from '../../../helpers/running-standalone.ts'
 import { until, whenBuilt } from '../../../helpers/until.ts'
@@ -74,7 +73,7 @@ test('no read finds an expired message, from the moment of its expiry', async ()
   expect(await Promise.all(views)).toEqual([false, false, true])
   const all = { queueId: undefined, from: undefined, to: undefined }
   const exported = messagesOf({ directory: running.folder.path, topic, ...all })
-  expect((await collected(exported)).map(({ queueOffset }) => queueOffset)).toEqual([70])
+  expect((await Array.fromAsync(exported)).map(({ queueOffset }) => queueOffset)).toEqual([70])
 })
 
 test('a lifetime changes live, lasts over a restart, and ends with its topic', async () => {

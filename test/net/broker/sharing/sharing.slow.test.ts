@@ -4,7 +4,6 @@
  */
 import { connect } from 'node:net'
 import { expect, test } from 'vitest'
-import { deferred } from '../../../../engine/base/deferred.ts'
 import { Broker } from '../../../../net/broker/broker.ts'
 import { parseBrokerConfig } from '../../../../net/broker/options/broker-config.ts'
 import type {
@@ -30,7 +29,7 @@ const EMPTY: Update = { ledgerId: 'id', version: 0, entries: [], isSaved: true, 
 
 /** Starts a shard, which waits for `admit`. */
 function startShard(storeDirectory: string, listenPort: number) {
-  const [follower, joined] = [deferred<Follower>(), deferred<boolean>()]
+  const [follower, joined] = [Promise.withResolvers<Follower>(), Promise.withResolvers<boolean>()]
   const proposed: Change[] = []
   const shardLink: ShardLink = {
     hasMetricsPort: false,

@@ -6,7 +6,6 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, type Mock, test, vi } from 'vitest'
-import { deferred } from '../../../../engine/base/deferred.ts'
 import { silentLogger } from '../../../../engine/base/logger.ts'
 import { ConsumerOffsets } from '../../../../net/broker/offsets/consumer-offsets.ts'
 import { topicConfig } from '../../../../net/broker/topics/first-topics.ts'
@@ -126,7 +125,7 @@ function attributesOf(topic: string): Record<string, string> {
 }
 
 test('a topic is answered for when the name servers were told of it', async () => {
-  const told = deferred<void>()
+  const told = Promise.withResolvers<void>()
   registered.mockReturnValue(told.promise)
   let isAnswered = false
   const answer = create('told').finally(() => {

@@ -21,7 +21,6 @@ import { freePort } from '../../../../scripts/java/free-ports.ts'
 import { packageRoot } from '../../../../scripts/package-root.ts'
 import { verifyStore } from '../../../../workers/recovery/verify-store.ts'
 import { callAgena } from '../../../helpers/called-agena.ts'
-import { collected } from '../../../helpers/collected.ts'
 import { temporaryFolder } from '../../../helpers/temporary-folder.ts'
 import { unpackFolder } from '../../../helpers/unpack-folder.ts'
 import { until } from '../../../helpers/until.ts'
@@ -65,7 +64,7 @@ function startBroker(directory: string, ...more: readonly string[]): Promise<Bro
 
 async function stored(directory: string, topic: string, queueId = 0) {
   const messages = messagesOf({ directory, topic, queueId, from: undefined, to: undefined })
-  return (await collected(messages)).map((message) => ({
+  return (await Array.fromAsync(messages)).map((message) => ({
     ...message,
     body: message.body.toString().trim(),
   }))

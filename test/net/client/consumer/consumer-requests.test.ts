@@ -4,7 +4,6 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, test, vi } from 'vitest'
-import { deferred } from '../../../../engine/base/deferred.ts'
 import { LitePullConsumer } from '../../../../net/client/consumer/lite-pull-consumer.ts'
 import { PeriodCounter } from '../../../../net/client/consumer/period-counter.ts'
 import type { PushConsumerOptions } from '../../../../net/client/consumer/push-options.ts'
@@ -67,7 +66,7 @@ test.each(['concurrently', 'orderly'] as const)(
 
 test('a reset also counts for messages that are being consumed', async () => {
   place.append('a', 'b')
-  const hold = deferred<void>()
+  const hold = Promise.withResolvers<void>()
   const seen: string[] = []
   await place.start({
     onMessage: async ([message]) => {
@@ -123,7 +122,7 @@ test('the running info has the options, queues and statistics of the consumer', 
   })
   const startedAtMs = Date.now()
   place.append('a', 'b', 'waits', 'waits')
-  const hold = deferred<void>()
+  const hold = Promise.withResolvers<void>()
   await place.start({
     consumeConcurrency: 3,
     subscriptions: { T: '*' },
@@ -170,7 +169,7 @@ test('the running info has the options, queues and statistics of the consumer', 
 })
 
 test('a thread dump has the calls in progress, the oldest first', async () => {
-  const [slow, stuck] = [deferred<'success'>(), deferred<'success'>()]
+  const [slow, stuck] = [Promise.withResolvers<'success'>(), Promise.withResolvers<'success'>()]
   const results = { slow: slow.promise, stuck: stuck.promise, quick: 'success' } as const
   const ids: string[] = []
   await place.start({
@@ -195,7 +194,7 @@ test('a thread dump has the calls in progress, the oldest first', async () => {
 })
 
 test('a thread dump is bounded, and has the calls that have timed out', async () => {
-  const stuck = deferred<'success'>()
+  const stuck = Promise.withResolvers<'success'>()
   place.append(...Array.from({ length: 60 * 5 }, () => 'body'))
   await place.start({
     consumeConcurrency: 30,

@@ -6,7 +6,6 @@
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { deferred } from '../../../../engine/base/deferred.ts'
 import { COMPRESSED_FLAG } from '../../../../engine/format/sys-flag.ts'
 import { LitePullConsumer } from '../../../../net/client/consumer/lite-pull-consumer.ts'
 import type { LitePullConsumerOptions } from '../../../../net/client/consumer/lite-pull-options.ts'
@@ -313,7 +312,7 @@ test.each([
 })
 
 test('a pull with the earlier filter skips nothing', async () => {
-  const widened = deferred<void>()
+  const widened = Promise.withResolvers<void>()
   const pull = peer.handlerOf(RequestCode.LITE_PULL_MESSAGE)!
   peer.on(RequestCode.LITE_PULL_MESSAGE, async (request, connection) => {
     if (request.extFields.get('subscription') === '*') return pull(request, connection)

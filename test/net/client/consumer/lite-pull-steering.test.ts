@@ -4,7 +4,6 @@
  * Method: a fake name server and a fake broker with queues in memory, on loopback.
  */
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { deferred } from '../../../../engine/base/deferred.ts'
 import { LitePullConsumer } from '../../../../net/client/consumer/lite-pull-consumer.ts'
 import { encodeBody } from '../../../../net/protocol/json-shape.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
@@ -125,7 +124,7 @@ test('after a failed seek, the queue continues where it was', async () => {
 
 test('a rebalance in progress assigns no queue after unsubscribe', async () => {
   await consumer.unsubscribe('T')
-  const [asked, answered] = [deferred<void>(), deferred<void>()]
+  const [asked, answered] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
   const usual = peer.handlerOf(RequestCode.QUERY_CONSUMER_OFFSET)!
   peer.on(RequestCode.QUERY_CONSUMER_OFFSET, async (request, connection) => {
     asked.resolve()

@@ -4,7 +4,6 @@
  * Method: two fake brokers of one name, and a fake name server that shows them as a test says.
  */
 import { beforeEach, expect, test } from 'vitest'
-import { deferred } from '../../../../engine/base/deferred.ts'
 import type { PushConsumerOptions } from '../../../../net/client/consumer/push-options.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import type { RemotingCommand } from '../../../../net/remoting/remoting-command.ts'
@@ -48,7 +47,7 @@ function replicate(...bodies: string[]): void {
 /** Lets the old master answer no request any more, with its connections open. */
 function freeze(): void {
   for (const code of Object.values(RequestCode)) {
-    first.on(code, () => deferred<RemotingCommand>().promise)
+    first.on(code, () => Promise.withResolvers<RemotingCommand>().promise)
   }
 }
 

@@ -5,7 +5,6 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, test } from 'vitest'
-import { deferred } from '../../../../engine/base/deferred.ts'
 import type { PushConsumer } from '../../../../net/client/consumer/push-consumer.ts'
 import type { PushConsumerOptions } from '../../../../net/client/consumer/push-options.ts'
 import { TestClock } from '../../../helpers/test-clock.ts'
@@ -37,7 +36,7 @@ test.each<[string, Close, Partial<PushConsumerOptions>]>([
     {},
   ],
 ])('a listener that closes its consumer and %s', async (_, close, options) => {
-  const started = deferred<PushConsumer>()
+  const started = Promise.withResolvers<PushConsumer>()
   const bodies: string[] = []
   place.append('a', 'b')
   const consumer = await place.start({
@@ -71,8 +70,8 @@ test('a listener closes its consumer before its first await', async () => {
 })
 
 test('close waits for the other calls of the listener', async () => {
-  const started = deferred<PushConsumer>()
-  const slow = deferred<void>()
+  const started = Promise.withResolvers<PushConsumer>()
+  const slow = Promise.withResolvers<void>()
   const ends: string[] = []
   place.append('closes', 'slow')
   const consumer = await place.start({
@@ -94,7 +93,7 @@ test('close waits for the other calls of the listener', async () => {
 
 test('a slow close logs what it waits for', async () => {
   using clock = new TestClock()
-  const held = deferred<void>()
+  const held = Promise.withResolvers<void>()
   const lines: string[] = []
   const logger = { info: () => undefined, warn: (line: string) => lines.push(line), error: fail }
   place.append('a')

@@ -5,7 +5,6 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, test } from 'vitest'
-import { deferred } from '../../../../engine/base/deferred.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { createResponse } from '../../../../net/remoting/remoting-command.ts'
 import { PushPlace } from './push-place.ts'
@@ -39,7 +38,7 @@ test.each([
   ['size', { totalBytesMax: 60 * MESSAGE_BYTES }],
   ['span', { queueSpanMax: 19 }],
 ])('with a bound of %s the queues hold equal parts', async (_, bound) => {
-  const hold = deferred<void>()
+  const hold = Promise.withResolvers<void>()
   for (const body of bodiesOf(100)) {
     place.broker.append('T', 0, { body })
     place.broker.append('T', 1, { body })
@@ -82,7 +81,7 @@ test.each([
   ['keep all calls busy', { queueCountMax: 100, consumeConcurrency: 100 }, [32, 32, 32, 32]],
   ['keep a size that is set', { queueCountMax: 100, pullCountMax: 32 }, [32, 32, 32, 32]],
 ] as const)('the pulls of a consumer that lags %s', async (_, options, counts) => {
-  const hold = deferred<void>()
+  const hold = Promise.withResolvers<void>()
   place.append(...bodiesOf(500))
   const offsets = new Set<number>()
   await place.start({
@@ -126,8 +125,8 @@ test('the messages of a late call are sent back, and its result does not count',
     return createResponse(request, 0)
   })
   place.append('stuck', 'good')
-  const hold = deferred<void>()
-  const ended = deferred<void>()
+  const hold = Promise.withResolvers<void>()
+  const ended = Promise.withResolvers<void>()
   await place.start({
     consumeTimeoutMs: 30,
     persistIntervalMs: 10,

@@ -5,7 +5,6 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, test } from 'vitest'
-import { deferred } from '../../../../engine/base/deferred.ts'
 import type { PushConsumer } from '../../../../net/client/consumer/push-consumer.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { createRequest, createResponse } from '../../../../net/remoting/remoting-command.ts'
@@ -143,9 +142,9 @@ test('a refused pull is repeated, if necessary after a heartbeat', async () => {
 })
 
 test('close waits for calls of the listener and commits their offsets', async () => {
-  const hold = deferred<void>()
+  const hold = Promise.withResolvers<void>()
   place.append('a')
-  const started = deferred<void>()
+  const started = Promise.withResolvers<void>()
   const consumer = await place.start({
     onMessage: async () => {
       started.resolve()
@@ -163,7 +162,7 @@ test('close waits for calls of the listener and commits their offsets', async ()
 
 test('close waits at most closeTimeoutMs', async () => {
   place.append('a')
-  const started = deferred<void>()
+  const started = Promise.withResolvers<void>()
   const consumer = await place.start({
     closeTimeoutMs: 20,
     onMessage: async () => {

@@ -5,7 +5,6 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, test } from 'vitest'
-import { deferred } from '../../../../engine/base/deferred.ts'
 import { propertiesFromString } from '../../../../engine/format/properties-codec.ts'
 import type { PushConsumer } from '../../../../net/client/consumer/push-consumer.ts'
 import type { PushConsumerOptions } from '../../../../net/client/consumer/push-options.ts'
@@ -81,7 +80,7 @@ test('consumeConcurrency limits the queues in progress, and none starves', async
     place.broker.append('T', 1, { body })
   }
   const watch = new Watch()
-  const isPulled = deferred<void>()
+  const isPulled = Promise.withResolvers<void>()
   let running = 0
   let most = 0
   await startOrderly({
@@ -175,8 +174,8 @@ test('a queue is not consumed before its lock is granted', async () => {
 
 test('close waits for the call in progress, commits its offset, then unlocks', async () => {
   place.append('a', 'b')
-  const started = deferred<void>()
-  const hold = deferred<void>()
+  const started = Promise.withResolvers<void>()
+  const hold = Promise.withResolvers<void>()
   const consumer = await startOrderly({
     onMessage: async () => {
       started.resolve()
@@ -201,7 +200,7 @@ test('close waits for the call in progress, commits its offset, then unlocks', a
 
 test('a queue whose listener does not end stays locked at close', async () => {
   place.append('a')
-  const started = deferred<void>()
+  const started = Promise.withResolvers<void>()
   const consumer = await startOrderly({
     closeTimeoutMs: 20,
     onMessage: async () => {
@@ -236,7 +235,7 @@ test('a queue moves to another member between two calls of the listener', async 
 test('a busy queue that is revoked delays no other and is free when its call ends', async () => {
   place.append('slow', 'next')
   place.broker.append('T', 1, { body: 'other' })
-  const hold = deferred<void>()
+  const hold = Promise.withResolvers<void>()
   const seen: string[] = []
   const onMessage: PushConsumerOptions['onMessage'] = async ([message]) => {
     const body = message!.body.toString()
@@ -259,7 +258,7 @@ test('a busy queue that is revoked delays no other and is free when its call end
 
 test('locks are renewed, and a queue that another member locks is dropped', async () => {
   place.append('a', 'b')
-  const hold = deferred<void>()
+  const hold = Promise.withResolvers<void>()
   const seen: string[] = []
   const consumer = await startOrderly({
     lockIntervalMs: 20,
@@ -286,7 +285,7 @@ test('locks are renewed, and a queue that another member locks is dropped', asyn
 
 test('after the connection is lost no call begins until the lock is granted again', async () => {
   place.append('a', 'b')
-  const hold = deferred<void>()
+  const hold = Promise.withResolvers<void>()
   const seen: string[] = []
   const consumer = await startOrderly({
     onMessage: async ([message]) => {
@@ -297,8 +296,8 @@ test('after the connection is lost no call begins until the lock is granted agai
   })
   await expect.poll(() => seen).toEqual(['a'])
   const lock = place.peer.handlerOf(RequestCode.LOCK_BATCH_MQ)!
-  const isAsked = deferred<void>()
-  const isAllowed = deferred<void>()
+  const isAsked = Promise.withResolvers<void>()
+  const isAllowed = Promise.withResolvers<void>()
   place.peer.on(RequestCode.LOCK_BATCH_MQ, async (request, connection) => {
     isAsked.resolve()
     await isAllowed.promise
@@ -331,11 +330,11 @@ test('a queue that is lost while it restarts is not committed from here', async 
   })
   await expect.poll(place.committed).toBe(3)
   const query = place.peer.handlerOf(RequestCode.QUERY_CONSUMER_OFFSET)!
-  const isAsked = deferred<void>()
+  const isAsked = Promise.withResolvers<void>()
   place.peer.on(RequestCode.QUERY_CONSUMER_OFFSET, async (request) => {
     const { queueId, topic } = decodeHeader(QueryConsumerOffsetRequestHeader, request.extFields)
     if (topic === 'T' && queueId === 0) isAsked.resolve()
-    return deferred<RemotingCommand>().promise
+    return Promise.withResolvers<RemotingCommand>().promise
   })
   const port = Number(place.peer.address.split(':')[1])
   await place.peer.stop()
@@ -359,7 +358,7 @@ test('a queue that is lost while it restarts is not committed from here', async 
 test('a close frees a queue that is locked and not yet started', async () => {
   const consumer = await startOrderly({ onMessage: async () => 'success' })
   await expect.poll(() => consumer.assigned).toHaveLength(3)
-  const [isAsked, mayAnswer] = [deferred<void>(), deferred<void>()]
+  const [isAsked, mayAnswer] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
   const query = place.peer.handlerOf(RequestCode.QUERY_CONSUMER_OFFSET)!
   place.peer.on(RequestCode.QUERY_CONSUMER_OFFSET, async (...call) => {
     isAsked.resolve()

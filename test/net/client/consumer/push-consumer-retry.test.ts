@@ -4,7 +4,6 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, test } from 'vitest'
-import { deferred } from '../../../../engine/base/deferred.ts'
 import { propertiesFromString } from '../../../../engine/format/properties-codec.ts'
 import {
   COMPRESSED_FLAG,
@@ -139,7 +138,7 @@ test('a message that no broker takes back is not counted as consumed', async () 
 test('a message from the retry topic has its first topic and id', async () => {
   const properties = { RETRY_TOPIC: 'T', UNIQ_KEY: 'ID' }
   place.broker.append(RETRY, 0, { body: 'again', properties, reconsumeTimes: 1 })
-  const got = deferred<ReceivedMessage>()
+  const got = Promise.withResolvers<ReceivedMessage>()
   await place.start({
     onMessage: async ([message]) => {
       got.resolve(message!)

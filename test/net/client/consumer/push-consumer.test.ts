@@ -6,7 +6,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { deflateSync } from 'node:zlib'
 import { expect, test } from 'vitest'
-import { deferred } from '../../../../engine/base/deferred.ts'
 import { COMPRESSED_FLAG, COMPRESSION_ZLIB_TYPE } from '../../../../engine/format/sys-flag.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { createResponse } from '../../../../net/remoting/remoting-command.ts'
@@ -50,7 +49,7 @@ test('the heartbeat has the options and subscriptions of the consumer', async ()
 })
 
 test('an offset is committed only when all messages before it are consumed', async () => {
-  const hold = deferred<void>()
+  const hold = Promise.withResolvers<void>()
   place.append('slow', 'fast', 'fast')
   const done: string[] = []
   await place.start({
@@ -124,7 +123,7 @@ test('a call gets at most batchSizeMax messages of one queue', async () => {
 })
 
 test('a full queue is not pulled until a message is consumed', async () => {
-  const hold = deferred<void>()
+  const hold = Promise.withResolvers<void>()
   place.append(...Array.from({ length: 30 }, (_, index) => `m${index}`))
   let done = 0
   await place.start({

@@ -1,6 +1,5 @@
 /** Goal: a consumer keeps its locks at one broker, whatever another broker does. */
 import { expect, test } from 'vitest'
-import { deferred } from '../../../../engine/base/deferred.ts'
 import { QueueLocks } from '../../../../net/client/consumer/queue-locks.ts'
 import type { ClientInstance } from '../../../../net/client/instance/client-instance.ts'
 import { decodeBody, encodeBody } from '../../../../net/protocol/json-shape.ts'
@@ -8,7 +7,7 @@ import { LockBatchRequestBody, LockBatchResponseBody } from '../../../../net/pro
 import type { RemotingCommand } from '../../../../net/remoting/remoting-command.ts'
 
 test('locks are renewed while the requests to another broker wait', async () => {
-  const resumed = deferred<void>()
+  const resumed = Promise.withResolvers<void>()
   const asked: string[] = []
   const countAt = (address: string) => asked.filter((one) => one === address).length
   const invokeChecked = async (address: string, { body }: RemotingCommand) => {

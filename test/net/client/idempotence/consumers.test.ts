@@ -3,7 +3,6 @@
  * Method: a fake broker from which two members of a group get the same messages.
  */
 import { expect, test } from 'vitest'
-import { deferred } from '../../../../engine/base/deferred.ts'
 import { type ConsumeMode, idempotent, memoryStore } from '../../../../net/client/index.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { createResponse } from '../../../../net/remoting/remoting-command.ts'
@@ -45,7 +44,7 @@ test('the new owner of a queue puts off a message that the old one still works o
     const body = `m${queueId}`
     place.broker.append('T', queueId, { body, properties: { UNIQ_KEY: body } })
   }
-  const end = deferred<'success'>()
+  const end = Promise.withResolvers<'success'>()
   const started: string[] = []
   const store = memoryStore()
   const onMessage = idempotent(
@@ -66,7 +65,7 @@ test('the new owner of a queue puts off a message that the old one still works o
 })
 
 test('a wrapped listener can close its own consumer', async () => {
-  const closed = deferred<void>()
+  const closed = Promise.withResolvers<void>()
   const consumer = await place.start({
     closeTimeoutMs: CLOSE_TIMEOUT_MS,
     onMessage: idempotent(

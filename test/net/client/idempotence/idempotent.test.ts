@@ -3,7 +3,6 @@
  * Method: the listener is called as consumers call it, with each kind of result and of failure.
  */
 import { beforeEach, describe, expect, test, vi } from 'vitest'
-import { deferred } from '../../../../engine/base/deferred.ts'
 import {
   type ClaimStore,
   type ConsumeResult,
@@ -183,7 +182,7 @@ describe('the key', () => {
 describe('two members with the same message', () => {
   test('the second gets it later, with all of its batch, and does not work', async () => {
     const store = memoryStore()
-    const end = deferred<ConsumeResult>()
+    const end = Promise.withResolvers<ConsumeResult>()
     const slow = idempotent(() => end.promise, { store })
     const other = idempotent(listener, { store })
     const working = deliver(slow, 'b')
@@ -198,7 +197,7 @@ describe('two members with the same message', () => {
   test('a claim lasts as long as the listener works', async () => {
     using clock = new TestClock()
     const store = memoryStore()
-    const end = deferred<ConsumeResult>()
+    const end = Promise.withResolvers<ConsumeResult>()
     const working = deliver(
       idempotent(() => end.promise, { store, claimMs: CLAIM_MS }),
       'a',

@@ -5,7 +5,6 @@
 import { createPool as createCallbackPool } from 'mysql2'
 import mysql from 'mysql2/promise'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
-import { deferred } from '../../../../engine/base/deferred.ts'
 import { type IdempotentListener, idempotent, mysqlStore } from '../../../../net/client/index.ts'
 import { MARIADB_MISSING, MariadbServer } from '../../../helpers/mariadb-server.ts'
 import { consumeWithKill } from './killed-consumer.ts'
@@ -98,7 +97,7 @@ describe.skipIf(MARIADB_MISSING !== '')(`with MariaDB${MARIADB_MISSING}`, () => 
   })
 
   test('two members with the same batch: the second waits, and does not work', async () => {
-    const [started, end] = [deferred<void>(), deferred<void>()]
+    const [started, end] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
     const slow = wrap(async (...given) => {
       started.resolve()
       await end.promise
@@ -117,7 +116,7 @@ describe.skipIf(MARIADB_MISSING !== '')(`with MariaDB${MARIADB_MISSING}`, () => 
 
   test('a deadlock that the listener ignores does not count as consumed', async () => {
     await pool.query('REPLACE INTO totals VALUES (2, 0)')
-    const locked = [deferred<void>(), deferred<void>()] as const
+    const locked = [Promise.withResolvers<void>(), Promise.withResolvers<void>()] as const
     const crossing = (own: 0 | 1, other: 0 | 1) =>
       wrap(async (_messages, _context, transaction) => {
         await transaction.query(`UPDATE totals SET total = total + 1 WHERE id = ${own + 1}`)

@@ -4,7 +4,6 @@
  */
 import pg from 'pg'
 import { afterAll, beforeAll, beforeEach, describe, expect, expectTypeOf, test } from 'vitest'
-import { deferred } from '../../../../engine/base/deferred.ts'
 import {
   type ClaimStore,
   type IdempotenceStore,
@@ -83,7 +82,7 @@ describe.skipIf(POSTGRES_MISSING !== '')(`with PostgreSQL${POSTGRES_MISSING}`, (
   })
 
   test('two members with the same batch: the second waits, and does not work', async () => {
-    const [started, end] = [deferred<void>(), deferred<void>()]
+    const [started, end] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
     const slow = wrap(async (messages, context, transaction) => {
       started.resolve()
       await end.promise

@@ -1,6 +1,5 @@
 /** Goal: a broker that hangs is noticed, and calls to it can be ended at any time. */
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { deferred } from '../../../../engine/base/deferred.ts'
 import { BrokerCalls } from '../../../../net/client/instance/broker-calls.ts'
 import { ClientLog } from '../../../../net/client/instance/client-log.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
@@ -20,7 +19,7 @@ let silentCount: number
 beforeEach(async () => {
   broker = new FakePeer('broker')
   broker.on(RequestCode.HEART_BEAT, (request) => createResponse(request, 0))
-  broker.on(ASK, () => deferred<RemotingCommand>().promise)
+  broker.on(ASK, () => Promise.withResolvers<RemotingCommand>().promise)
   await broker.listen()
   remoting = new RemotingClient({ logger: QUIET })
   silentCount = 0
@@ -65,7 +64,7 @@ test('a broker that only holds polls is not reported', async () => {
 test('a call that still waits for its connection can be ended', async () => {
   // A host that is down does not refuse connections.
   const hanging = Object.create(remoting, {
-    connection: { value: () => deferred<never>().promise },
+    connection: { value: () => Promise.withResolvers<never>().promise },
   }) as RemotingClient
   Object.defineProperty(hanging, 'connectionNow', { value: () => undefined })
   const calls = open(hanging)

@@ -1,7 +1,6 @@
 /** Goal: a task runs at its interval, ahead of time when triggered, and never twice at once. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterEach, expect, test } from 'vitest'
-import { deferred } from '../../../../engine/base/deferred.ts'
 import { silentLogger } from '../../../../engine/base/logger.ts'
 import { ClientLog } from '../../../../net/client/instance/client-log.ts'
 import {
@@ -59,7 +58,7 @@ test('a run can choose the time of the next one', async () => {
 })
 
 test('triggers during a run cause one more run', async () => {
-  const hold = deferred<void>()
+  const hold = Promise.withResolvers<void>()
   let runs = 0
   const task = start({
     run: async () => {
@@ -95,7 +94,7 @@ test('the spacing limits how often triggers cause a run', async () => {
 })
 
 test('runNow waits for a run that began after the call', async () => {
-  const hold = deferred<void>()
+  const hold = Promise.withResolvers<void>()
   const done: number[] = []
   let runs = 0
   const task = start({
@@ -115,7 +114,7 @@ test('runNow waits for a run that began after the call', async () => {
 })
 
 test('a stop waits for the run in progress and prevents the next', async () => {
-  const hold = deferred<void>()
+  const hold = Promise.withResolvers<void>()
   let isDone = false
   let runs = 0
   const task = start({

@@ -1,6 +1,5 @@
 /** Goal: a broker that hangs holds up no subscription to the names of others. */
 import { expect, test } from 'vitest'
-import { deferred } from '../../../../engine/base/deferred.ts'
 import { silentLogger } from '../../../../engine/base/logger.ts'
 import type { ClientInstance } from '../../../../net/client/instance/client-instance.ts'
 import { ClientLog } from '../../../../net/client/instance/client-log.ts'
@@ -38,7 +37,7 @@ test('a slow broker gets the changes later, in their order', async () => {
   using clock = new TestClock()
   using place = open()
   const { got, lite, state } = place
-  const hang = deferred<void>()
+  const hang = Promise.withResolvers<void>()
   state.hang = hang.promise
   await clock.hurry(lite.add('bo'), 500)
   await Promise.all([lite.add('ann', { tail: 1 }), lite.remove('bo'), lite.ensureAt('a')])
@@ -51,7 +50,7 @@ test('a silent broker gets the adds that it has missed, but no name with a start
   using clock = new TestClock()
   using place = open()
   const { got, lite, state } = place
-  const timeout = deferred<void>()
+  const timeout = Promise.withResolvers<void>()
   state.hang = timeout.promise
   const added = lite.add(['bo', 'cy'])
   await expect.poll(() => got.a).toHaveLength(1)

@@ -2,7 +2,6 @@
 import { once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { deferred } from '../../../../engine/base/deferred.ts'
 import { AdminClient } from '../../../../net/client/admin/index.ts'
 import {
   type ClientOptions,
@@ -97,7 +96,7 @@ test('a message can be acknowledged after its topic is unsubscribed', async () =
 
 test('a retry that arrives in a pause stays with the consumer until it resumes', async () => {
   const topic = await filledTopic([])
-  const [paused, queues] = [deferred<void>(), [] as string[]]
+  const [paused, queues] = [Promise.withResolvers<void>(), [] as string[]]
   const wants = ({ reconsumeTimes }: ReceivedMessage) => {
     if (reconsumeTimes === 1) paused.resolve(consumer.pauseTopic(topic))
     return true
@@ -132,14 +131,14 @@ test('messages that a filter hook rejects are acknowledged', async () => {
 test('a stuck member holds few messages, and releases them at its close', async () => {
   const sent = texts('job', 100)
   const topic = await filledTopic(sent)
-  const called = deferred<void>()
+  const called = Promise.withResolvers<void>()
   await using stuck = await push(topic, {
     consumeConcurrency: 1,
     pullCountMax: 4,
     closeTimeoutMs: 0,
     onMessage: () => {
       called.resolve()
-      return deferred<'success'>().promise
+      return Promise.withResolvers<'success'>().promise
     },
   })
   await called.promise
@@ -210,7 +209,7 @@ test.each([
 
 test('a group that changes from pull to pop keeps its offsets and its retries', async () => {
   const topic = await filledTopic(['consumed', 'failed'])
-  const called = deferred<void>()
+  const called = Promise.withResolvers<void>()
   await using pulling = await push(topic, {
     requestMode: 'pull',
     onMessage: async ([message], context) => {

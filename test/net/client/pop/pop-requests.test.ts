@@ -3,7 +3,6 @@
  * Method: two fake brokers that hand out given records.
  */
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { deferred } from '../../../../engine/base/deferred.ts'
 import { COMPRESSED_FLAG } from '../../../../engine/format/sys-flag.ts'
 import {
   SimpleConsumer,
@@ -34,7 +33,7 @@ class PopPeer {
   readonly #records: FakeMessageBroker
   readonly #batches: { readonly topic: string; readonly queueOffsets: number[] }[] = []
   #count = 0
-  #offered = deferred<void>()
+  #offered = Promise.withResolvers<void>()
 
   constructor(peer: FakePeer) {
     this.peer = peer
@@ -55,7 +54,7 @@ class PopPeer {
     }
     this.#batches.push({ topic, queueOffsets: messages.map(() => this.#count++) })
     this.#offered.resolve()
-    this.#offered = deferred()
+    this.#offered = Promise.withResolvers()
   }
 
   fieldsOf(code: number, name: string): (string | undefined)[] {
@@ -249,7 +248,7 @@ test('bad arguments are rejected', async () => {
 
 test('subscribe waits for a pop with the earlier filter', async () => {
   cluster.setTopic('T', [{ broker: a.peer, count: 1 }])
-  const held = deferred<void>()
+  const held = Promise.withResolvers<void>()
   a.peer.on(POP_MESSAGE, async (request) => {
     await held.promise
     return createResponse(request, ResponseCode.POLLING_TIMEOUT)
@@ -268,7 +267,7 @@ test('subscribe waits for a pop with the earlier filter', async () => {
 
 test('a close releases the messages that its waiting pop gets', async () => {
   cluster.setTopic('T', [{ broker: a.peer, count: 1 }])
-  const [usual, left] = [a.peer.handlerOf(POP_MESSAGE)!, deferred<void>()]
+  const [usual, left] = [a.peer.handlerOf(POP_MESSAGE)!, Promise.withResolvers<void>()]
   a.peer.on(POP_MESSAGE, (...call) => left.promise.then(() => usual(...call)))
   a.peer.on(RequestCode.UNREGISTER_CLIENT, (request) => {
     left.resolve()

@@ -1,6 +1,5 @@
 /** Goal: after a topic has lost queues, no send fails for the old route, and none overtakes. */
 import { describe, expect, test } from 'vitest'
-import { deferred } from '../../../../engine/base/deferred.ts'
 import { javaHash } from '../../../../engine/format/java-hash.ts'
 import { Producer, type ProducerOptions, silentLogger } from '../../../../net/client/index.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
@@ -73,7 +72,7 @@ describe.each([29, 1])("with RocketMQ's rejection of code %i", (code) => {
   })
 
   test('a send waits for the rejections of earlier ones', async () => {
-    const late = deferred<void>()
+    const late = Promise.withResolvers<void>()
     const { list, stored, send, isListed } = await shrunk({}, async (body) => {
       if (body === '2') await late.promise
     })
@@ -89,7 +88,7 @@ describe.each([29, 1])("with RocketMQ's rejection of code %i", (code) => {
   })
 
   test('a send that was overtaken is not repeated', async () => {
-    const late = deferred<void>()
+    const late = Promise.withResolvers<void>()
     const { producer, list, stored, send, isListed } = await shrunk({}, async (body) => {
       if (body === '1') await late.promise
     })

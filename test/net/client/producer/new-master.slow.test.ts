@@ -5,7 +5,6 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { beforeEach, describe, expect, test } from 'vitest'
-import { deferred } from '../../../../engine/base/deferred.ts'
 import type { MessageQueue } from '../../../../net/client/message/message-queue.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import type { RemotingCommand } from '../../../../net/remoting/remoting-command.ts'
@@ -114,7 +113,7 @@ describe('a send to a given queue, when the only known route is gone,', () => {
 test('sends that a hanging master does not answer are sent again to the new one', async () => {
   const producer = await place.start()
   await producer.send({ topic: 'T', body: 'before' })
-  first.on(RequestCode.SEND_MESSAGE_V2, () => deferred<RemotingCommand>().promise)
+  first.on(RequestCode.SEND_MESSAGE_V2, () => Promise.withResolvers<RemotingCommand>().promise)
   const sends = ['1', '2', '3'].map((body) => producer.send({ topic: 'T', body }))
   const ordered = producer.send({ topic: 'T', body: '4' }, { shardingKey: 'k' })
   const failure = ordered.catch((error: unknown) => error)
@@ -128,7 +127,7 @@ test('sends that a hanging master does not answer are sent again to the new one'
 })
 
 test('a master that becomes a slave still answers its sends', async () => {
-  const answer = deferred<void>()
+  const answer = Promise.withResolvers<void>()
   first.on(RequestCode.SEND_MESSAGE_V2, async (request) => {
     if (request.body.toString() !== 'stored') {
       return createResponse(request, 2, { remark: '[REJECTREQUEST]this broker is a slave' })
@@ -147,7 +146,7 @@ test('a master that becomes a slave still answers its sends', async () => {
 })
 
 test('a former master that hangs loses its sends to the new one', async () => {
-  first.on(RequestCode.SEND_MESSAGE_V2, () => deferred<RemotingCommand>().promise)
+  first.on(RequestCode.SEND_MESSAGE_V2, () => Promise.withResolvers<RemotingCommand>().promise)
   const producer = await place.start()
   const sending = producer.send({ topic: 'T', body: 'x' })
   await untilAsked()

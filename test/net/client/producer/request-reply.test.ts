@@ -3,7 +3,6 @@
  * Method: our own broker, producers and consumers in this process.
  */
 import { afterAll, expect, test } from 'vitest'
-import { deferred } from '../../../../engine/base/deferred.ts'
 import { PushConsumer } from '../../../../net/client/consumer/push-consumer.ts'
 import type { ReceivedMessage } from '../../../../net/client/message/message.ts'
 import { Producer } from '../../../../net/client/producer/producer.ts'
@@ -52,7 +51,7 @@ test('many requests at the same time each get their own reply', async () => {
 })
 
 test('a late reply is accepted and ignored', async () => {
-  const asked = deferred<ReceivedMessage>()
+  const asked = Promise.withResolvers<ReceivedMessage>()
   await using consumer = await replier('Late', async (request) => asked.resolve(request))
   await using producer = await Producer.start(commonOf('asker'))
   await producer.send({ topic: 'Late', body: 'makes the topic' })
@@ -66,7 +65,7 @@ test('a late reply is accepted and ignored', async () => {
 })
 
 test('a message that is not a request has no reply', async () => {
-  const got = deferred<ReceivedMessage>()
+  const got = Promise.withResolvers<ReceivedMessage>()
   await using consumer = await replier('Plain', async (message) => got.resolve(message))
   await using producer = await Producer.start(commonOf('asker'))
   await producer.send({ topic: 'Plain', body: 'x' })
@@ -85,7 +84,7 @@ test('a request that cannot be sent fails as the send does', async () => {
 })
 
 test('a reply to a client that is gone is refused', async () => {
-  const asked = deferred<ReceivedMessage>()
+  const asked = Promise.withResolvers<ReceivedMessage>()
   await using consumer = await replier('Gone', async (request) => asked.resolve(request))
   const producer = await Producer.start(commonOf('asker'))
   const request = producer.request({ topic: 'Gone', body: 'x' }, { timeoutMs: 20_000 })
