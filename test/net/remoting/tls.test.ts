@@ -72,6 +72,15 @@ describe('a server with a certificate', () => {
     expect(server.connections.size).toBe(2)
   })
 
+  it('is verified against an IP address that the client gives as its name', async () => {
+    const { certPath, keyPath } = await issuer.issue('mapped', { alternative: 'IP:192.0.2.7' })
+    const server = await serve({ serverCertPath: certPath, serverKeyPath: keyPath })
+    const expecting = (clientServerName: string) => clientOf({ ...trusting, clientServerName })
+    expect(await echoOf(await expecting('192.0.2.7'), server)).toBe(true)
+    const failure = echoOf(await expecting('192.0.2.8'), server)
+    await expect(failure).rejects.toMatchObject({ cause: { code: 'ERR_TLS_CERT_ALTNAME_INVALID' } })
+  })
+
   it('refuses plain requests in the mode enforcing', async () => {
     const server = await serve({ ...certified, serverMode: 'enforcing' })
     expect(await echoOf(await clientOf(trusting), server)).toBe(true)
