@@ -50,7 +50,7 @@ export class Security implements AsyncDisposable {
 
   static async open(): Promise<Security> {
     const issuer = await Issuer.make()
-    const alternative = `DNS:${SERVER_NAME},IP:127.0.0.1`
+    const alternative = `DNS:${SERVER_NAME},DNS:localhost,IP:127.0.0.1`
     return new Security(issuer, await issuer.issue(SERVER_NAME, { alternative }))
   }
 

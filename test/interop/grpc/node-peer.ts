@@ -137,7 +137,8 @@ async function shutDown(client: Client): Promise<void> {
 async function start(Kind: ClientClass, request: Named<Connection>, more: object): Promise<void> {
   const { endpoints, tls, accessKey, secretKey, requestTimeoutMs } = request
   const client = new Kind({
-    endpoints,
+    // Over TLS, the client's gRPC library needs a host name.
+    endpoints: tls ? endpoints.replace('127.0.0.1', 'localhost') : endpoints,
     namespace: request.namespace ?? '',
     sslEnabled: tls,
     sessionCredentials: accessKey && { accessKey, accessSecret: secretKey },

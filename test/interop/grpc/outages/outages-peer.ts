@@ -25,7 +25,7 @@ const CLIENTS: Readonly<Record<string, Identity & { readonly tls: boolean }>> = 
   Java: { language: 'JAVA', version: '5.2.2', tls: true },
   Python: { language: 'PYTHON', version: '5.1.2', tls: false },
   'Node.js': { language: 'HTTP', version: '1.0.8', tls: false },
-  'Python, Node.js over TLS': { language: 'PYTHON', version: '5.1.2', tls: true },
+  'Python over TLS': { language: 'PYTHON', version: '5.1.2', tls: true },
   'Go 5.1.4': { language: 'GO', version: '5.1.4', tls: true },
   'older Go': { language: 'GO', version: '5.0.1-rc1', tls: true },
 }

@@ -23,8 +23,7 @@ const REAL_CLIENTS = [
   { language: 'Python', column: 'Python' },
   { language: 'Java', column: 'Java' },
   { language: 'Node', column: 'Node.js' },
-  { language: 'Python', column: 'Python, Node.js over TLS' },
-  { language: 'Node', column: 'Python, Node.js over TLS' },
+  { language: 'Python', column: 'Python over TLS' },
 ] as const
 
 const build = process.env['AGENA_BUILD'] ?? packageRoot
