@@ -24,8 +24,6 @@ export function storeThreadOptions(name: string): WorkerOptions {
   const old = isLarge ? { maxOldGenerationSizeMb: OLD_GENERATION_MIB } : {}
   return {
     name,
-    // For scripts that are preloaded into every thread: Node 20 does not tell a thread its name.
-    workerData: name,
     resourceLimits: { maxYoungGenerationSizeMb: YOUNG_GENERATION_MIB, ...old },
   }
 }

@@ -6,7 +6,7 @@
  */
 import { existsSync } from 'node:fs'
 import process from 'node:process'
-import { isMainThread, workerData } from 'node:worker_threads'
+import { isMainThread, threadName } from 'node:worker_threads'
 
 /** Exit code of the thread, which the broker logs. */
 const EXIT_CODE = 7
@@ -15,10 +15,9 @@ const POLL_MS = 10
 const dying = process.env['AGENA_DYING_THREAD']
 const trigger = process.env['AGENA_DYING_TRIGGER'] ?? ''
 
-/** The name of this thread, from its worker data. */
 function thisThread(): string {
-  if (String(workerData?.name).startsWith('network')) return 'network'
-  return typeof workerData === 'string' ? workerData.replace('-worker', '') : 'pool'
+  if (threadName?.startsWith('network')) return 'network'
+  return threadName === 'WorkerThread' ? 'pool' : String(threadName).replace('-worker', '')
 }
 
 function endIfTriggered(): void {
