@@ -14,7 +14,7 @@ export interface CostBaseline {
   readonly rows: CountedCosts
 }
 
-/** The running version of Node: 20 of 20.19.1. */
+/** The running version of Node: 26 of 26.15.1. */
 const runningNodeVersion = Number.parseInt(process.versions.node, 10)
 
 const BASELINE = join(packageRoot, 'bench/results/counts.json')

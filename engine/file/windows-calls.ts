@@ -19,7 +19,7 @@ export const windowsCalls = {
 } satisfies Partial<FileSystem>
 
 /**
- * With Node 20, a deleted file keeps its name until its last reader has closed it. Until then it is
+ * A deleted file can keep its name until its last reader has closed it. Until then it is
  * listed, nobody can open it, and its name and folder cannot be used again. An open file can be
  * moved, though, so it goes to the work folder first.
  */

@@ -23,7 +23,7 @@ const BROKER_CLASS = 'org.apache.rocketmq.broker.BrokerStartup'
 const PROXY_POM = join(packageRoot, 'test/interop/grpc/proxy/pom.xml')
 const LOG_SETTINGS = join(packageRoot, 'test/interop/java/resources')
 
-/** The options of RocketMQ's runbroker.sh for Java 17, without those that take 8 GiB at once. */
+/** The options of RocketMQ's runbroker.sh with G1, without those that take 8 GiB at once. */
 const SHIPPED_OPTIONS = `-server -XX:+UseG1GC -XX:G1HeapRegionSize=16m -XX:G1ReservePercent=25
   -XX:InitiatingHeapOccupancyPercent=30 -XX:SoftRefLRUPolicyMSPerMB=0
   -XX:-OmitStackTraceInFastThrow -XX:MaxDirectMemorySize=15g -XX:-UseLargePages`.split(/\s+/)

@@ -64,8 +64,7 @@ export interface ProducerOptions extends ClientOptions {
   /** Size from which on bodies are compressed, in bytes.
    *  @default 4096 (RocketMQ `compressMsgBodyOverHowmuch`) */
   readonly compressFromBytes?: number | undefined
-  /** Compression of bodies. Consumers of RocketMQ 4.x read only `zlib`. Before Node 22.15, `zstd`
-   *  runs on the event loop, where large bodies delay everything else.
+  /** Compression of bodies. Consumers of RocketMQ 4.x read only `zlib`.
    *  @default zlib (RocketMQ `compressType`) */
   readonly compressType?: CompressType | undefined
   /** Compression level: 1 to 9 for `zlib`, 1 to 22 for `zstd`; `lz4` has none.

@@ -1,5 +1,5 @@
 /**
- * Records the captures in test/fixtures/sends. Needs Java 17, Maven and Go.
+ * Records the captures in test/fixtures/sends. Needs Java 25, Maven and Go.
  *
  *   node dist/test/net/broker/send/recording/record.js [CAPTURE...]
  */
