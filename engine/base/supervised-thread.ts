@@ -2,26 +2,29 @@
 import process from 'node:process'
 import { Worker, type WorkerOptions } from 'node:worker_threads'
 import { StoreError } from './errors.ts'
-import { freeAddressSpace, isAddressSpaceLimited } from './host.ts'
+import { freeAddressSpace } from './host.ts'
 import { closeGate, type LoadGate, withOwnGate } from './load-gate.ts'
 import { toError } from './realms.ts'
 import { MIB } from './units.ts'
 
-/** On x64, a thread of Node 20 or 24 reserves 590 MiB, most of it for compiled code. */
-const THREAD_ADDRESS_BYTES = 640 * MIB
-/** Under a limit, a thread gets less for its code, and then reserves about 140 MiB. */
-const LIMITED_CODE_MIB = 64
-const LIMITED_ADDRESS_BYTES = 192 * MIB
+/** V8's default of 512 MiB counts as data, as for `ulimit -d` and without overcommit. */
+export const CODE_LIMITS = { codeRangeSizeMb: 64 } as const
+/** On x64, a thread of Node 26 then reserves about 390 MiB. */
+const THREAD_ADDRESS_BYTES = 448 * MIB
 
 /** These may not have made their reservations yet. */
 const starting = new Set<Worker>()
 
 /**
  * Decides on every thread without which the process can go on: V8 aborts the process if a new
- * thread finds no address space, as under `ulimit -v`.
+ * thread finds no address space, as under `ulimit -v`. It leaves room for a necessary one.
  */
 export function hasRoomForThread(): boolean {
-  return freeAddressSpace() >= (starting.size + 1) * THREAD_ADDRESS_BYTES
+  return hasRoomFor(2)
+}
+
+function hasRoomFor(threadCount: number): boolean {
+  return freeAddressSpace() >= (starting.size + threadCount) * THREAD_ADDRESS_BYTES
 }
 
 /** @throws {StoreError} `STORE_WORKER_FAILED` unless {@link hasRoomForThread} */
@@ -32,14 +35,6 @@ export function assertRoomForThread(): void {
 function noRoom(): StoreError {
   const message = 'there is no address space for another thread: raise ulimit -v'
   return new StoreError('STORE_WORKER_FAILED', message)
-}
-
-/** @throws {StoreError} `STORE_WORKER_FAILED` if even the smallest thread has no room */
-function fitToAddressSpace(options: WorkerOptions): WorkerOptions {
-  if (!isAddressSpaceLimited()) return options
-  if (freeAddressSpace() < (starting.size + 1) * LIMITED_ADDRESS_BYTES) throw noRoom()
-  const resourceLimits = { ...options.resourceLimits, codeRangeSizeMb: LIMITED_CODE_MIB }
-  return { ...options, resourceLimits }
 }
 
 /** Threads inherit the flags of the process, but none can load a file with `--input-type`. */
@@ -73,7 +68,8 @@ export function startThread(
   options: WorkerOptions,
   onExit?: (failure: Error | undefined) => void,
 ): Worker {
-  const fitted = fitToAddressSpace(options)
+  if (!hasRoomFor(1)) throw noRoom()
+  const fitted = { ...options, resourceLimits: { ...options.resourceLimits, ...CODE_LIMITS } }
   const worker = withOwnGate((gate) => new GatedWorker(script, fitted, gate))
   let failure: Error | undefined
   starting.add(worker)

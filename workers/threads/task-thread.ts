@@ -4,6 +4,7 @@ import type { Piscina } from 'piscina'
 import { setImmediate } from '../../engine/base/real-timers.ts'
 import {
   assertRoomForThread,
+  CODE_LIMITS,
   hasRoomForThread,
   threadFlags,
 } from '../../engine/base/supervised-thread.ts'
@@ -60,6 +61,7 @@ export class TaskThread<Task, Result> {
     const pool = new piscina.Piscina<Task, Result>({
       ...threadFlags(),
       filename: this.#script.href,
+      resourceLimits: CODE_LIMITS,
       minThreads: 0,
       // A second thread might still be loading its native module when the pool closes, and
       // terminating it then would abort the process.

@@ -12,7 +12,8 @@ import { callAgena } from '../../helpers/called-agena.ts'
 import { temporaryFolder } from '../../helpers/temporary-folder.ts'
 
 const LIMITER = '/usr/bin/prlimit'
-const MEMORY_BYTES = 600 * 1024 * 1024
+/** The limit also counts what Node reserves for compiled code, 0.7 GiB with the threads. */
+const MEMORY_BYTES = 1950 * 1024 * 1024
 const SEGMENT_BYTES = MEMORY_BYTES + 64 * 1024 * 1024
 
 test.skipIf(!existsSync(LIMITER))('segments may be longer than memory', async () => {

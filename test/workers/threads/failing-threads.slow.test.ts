@@ -78,7 +78,7 @@ test('a broker without address space for the scrub thread keeps running', async 
   const segments = ['--set', `mappedFileSizeCommitLog=${2 * MIB}`]
   await using server = new AgenaProcess([...words, ...segments])
   const { broker = '', pid } = await server.ready()
-  // Under a limit from the start, Node.js 24 reserves less for WebAssembly.
+  // Under a limit from the start, Node.js reserves less for WebAssembly.
   const [, usedKib] = /VmSize:\s*(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))!
   execFileSync('prlimit', [`--pid=${pid}`, '--core=0', `--as=${Number(usedKib) * KIB + 4 * GIB}`])
   await using client = new RemotingClient()
@@ -146,7 +146,8 @@ test('without address space for another thread, reads work and other uses fail',
 test.each([
   [100, 'STORE_WORKER_FAILED'],
   [500, 'STORE_WORKER_FAILED'],
-  [1200, 'found 1'],
+  [900, 'STORE_WORKER_FAILED'],
+  [2400, 'found 1'],
 ])("with %i MiB of address space left, a store's threads give: %s", async (leftMib, outcome) => {
   using folder = temporaryFolder()
   const module = join(folder.path, 'program.mjs')
