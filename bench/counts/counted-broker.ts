@@ -15,6 +15,8 @@ const NODE_OPTIONS = [
   new URL('./broker-door.js', import.meta.url).href,
   // V8 then compiles a function after the same number of calls in each run, not some time later.
   '--no-concurrent-recompilation',
+  // The middle tier keeps no objects off the heap, and would last for a varying time.
+  '--no-maglev',
 ]
 /** The broker is busy for longer only when the machine is overloaded. */
 const QUIET_MS_MAX = 2000
