@@ -288,6 +288,7 @@ test('Long polls per broker', async () => {
   const short = await waitingPull('*')
   await flood(short, 50_000)
   await flood(short, 50_000)
+  await flood(short, 30_000)
   expect((await flood(short, 45_000)).at(-1)).toMatchObject(full)
   await Promise.all(peers.splice(0).map((peer) => peer.close()))
   const long = await waitingPull(Array.from({ length: 20_000 }, (_, at) => `t${at}`).join('||'))

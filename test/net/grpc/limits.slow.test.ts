@@ -423,7 +423,11 @@ const CHECKS: Readonly<Record<string, () => Promise<void>>> = {
     const client = connect()
     const calls = wait(client, 4000, { attemptId: 'a'.repeat(250), ...filter('TAG', '*') })
     const long = { 'x-mq-client-id': 'c'.repeat(15_000) }
-    calls.push(...times(4000, () => client.open('ReceiveMessage', long)))
+    // Node's client reports flooding if thousands of its calls are rejected at once.
+    for (let step = 0; step < 50 && calls.every(({ responses }) => !responses.length); step += 1) {
+      calls.push(...times(100, () => client.open('ReceiveMessage', long)))
+      await client.roundTrip()
+    }
     expect(await firstOfAny(calls)).toMatchObject(rejection(BUSY, 'the open calls'))
     expect(client.session.destroyed).toBe(false)
   },
