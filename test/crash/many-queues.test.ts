@@ -113,8 +113,11 @@ test('writes and reads thousands of queues with 2,000 open files', async () => {
       )
       expect(code, remark).toBe(ResponseCode.SUCCESS)
     })
+    // Sends do not wait for reput, which opens the files.
+    await expect
+      .poll(() => openFiles(broker.pid, directory).queues)
+      .toBeGreaterThan(WRITTEN_QUEUES_MAX * FULL_SHARE)
     written = expectBounded(broker, directory)
-    expect(written.queues).toBeGreaterThan(WRITTEN_QUEUES_MAX * FULL_SHARE)
     await expectAll(broker)
     const read = expectBounded(broker, directory)
     expect(read.queues).toBeGreaterThan(QUEUE_FILES_MAX * FULL_SHARE)
