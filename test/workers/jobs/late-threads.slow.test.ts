@@ -77,7 +77,9 @@ test('importing the library loads a few files, and no other package', async () =
 
 test('an existing store needs neither sockets nor cryptography', async () => {
   await run('await (await open()).close(); print(null)')
+  // Loading koffi makes Node look at standard error, which is a socket here.
   const program = `
+    Object.defineProperty(process, 'stderr', { value: {} })
     const store = await open()
     await store.append(message)
     await store.close()
