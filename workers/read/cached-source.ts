@@ -4,7 +4,6 @@
  * messages. Records that lie far apart are read one by one, if the loader has them at hand: whole
  * blocks would mostly contain those of other queues.
  */
-
 import { Semaphore } from '../../engine/base/semaphore.ts'
 import { alignDown, alignUp, KIB, MIB, PAGE_BYTES } from '../../engine/base/units.ts'
 import type { CommitLog } from '../../engine/log/commit-log.ts'

@@ -1,6 +1,6 @@
 /**
- * Serializes the look-ups of each connection. They copy whole messages, so a burst of small
- * requests would otherwise take gigabytes, and the connection's output limit would end it.
+ * The look-ups of a connection take turns, and overtake only slow ones. They copy whole messages,
+ * so a burst of small requests would otherwise take gigabytes, and exceed the output limit.
  */
 import { clearTimeout, nextTurn, setTimeout, sleep } from '../../../engine/base/real-timers.ts'
 import { Semaphore } from '../../../engine/base/semaphore.ts'
@@ -12,7 +12,7 @@ import type { RequestHandler } from '../../remoting/request-routes.ts'
 /** After so long the next look-up starts, since a console or a proxy asks for many users. */
 const TURN_MS = 100
 const RUNNING_COUNT_MAX = 4
-/** A look-up starts with at most so much output, so that all responses fit into its limit. */
+/** With this much output, four of the largest responses still fit into the connection's limit. */
 const UNSENT_BYTES_MAX = 32 * MIB
 const UNSENT_CHECK_MS = 10
 

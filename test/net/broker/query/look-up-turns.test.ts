@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { sleep } from '../../../../engine/base/real-timers.ts'
 import { inTurn } from '../../../../net/broker/query/look-up-turns.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
@@ -25,4 +25,16 @@ test('four look-ups wait at a time, and the end of any starts the next', async (
   for (const read of reads) read.resolve(request)
   const failures = (await responses).map(({ status }) => status === 'rejected')
   expect(failures).toEqual([false, true, false, false, false])
+})
+
+test('the look-ups of a stopped reader end with its connection, and read nothing', async () => {
+  const lookUp = vi.fn<() => Promise<RemotingCommand>>()
+  const handle = inTurn(lookUp)
+  const connection = { status: 'open', unsentBytes: 2 ** 26 } as Connection
+  const request = createRequest(RequestCode.VIEW_MESSAGE_BY_ID)
+  const responses = Promise.all([1, 2].map(async () => handle(request, connection)))
+  await sleep(50)
+  Object.assign(connection, { status: 'closed', unsentBytes: 0 })
+  expect(await responses).toEqual([undefined, undefined])
+  expect(lookUp).not.toHaveBeenCalled()
 })
