@@ -39,6 +39,7 @@ const PACKAGES = {
     'xfsprogs',
     'qemu-user',
     'libstdc++6-arm64-cross',
+    'libatomic1-arm64-cross',
     'wine',
     'wine64',
   ],

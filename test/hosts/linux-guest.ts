@@ -33,12 +33,15 @@ export async function linuxGuest(guest: Guest, project: string, folder: string):
     files.filter((path) => basename(path) === `${name}.ko`),
   )
   const root = join(folder, 'root')
-  for (const name of ['bin', 'data', 'dev', 'proc', 'sys', 'tmp']) {
+  for (const name of ['bin', 'data', 'dev', 'lib', 'proc', 'sys', 'tmp']) {
     await mkdir(join(root, name), { recursive: true })
   }
   const programs = [process.execPath, (await run('which', ['busybox'], folder)).trim()]
   const libraries = await run('sh', ['-c', 'ldd "$@" || true', 'sh', ...programs], folder)
-  await run('cp', ['-L', '--parents', ...new Set(libraries.match(/\/\S+(?= \()/g)), root], folder)
+  const paths = [...new Set(libraries.match(/\/\S+(?= \()/g))]
+  await run('cp', ['-L', '--parents', ...paths, root], folder)
+  // The guest has no ld.so.cache, by which this machine may find libraries in other folders.
+  await run('cp', ['-L', ...paths, join(root, 'lib')], folder)
   await run('cp', [...programs, ...modules, join(root, 'bin')], folder)
   await run('cp', ['-r', project, join(root, 'project')], folder)
   await writeFile(join(root, 'init'), initScript(guest, modules), { mode: 0o755 })
