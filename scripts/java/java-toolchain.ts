@@ -91,16 +91,24 @@ export async function resolveJars(pom = join(SOURCES, 'pom.xml')): Promise<strin
 }
 
 /** Compiles into a folder named after the hash of the sources, so an existing folder is current. */
-export async function compileJava(folder: string, jars: string): Promise<string> {
+export async function compileJava(
+  folder: string,
+  jars: string,
+  flags: readonly string[] = [],
+): Promise<string> {
   const sources = await javaSources(folder)
   const texts = await Promise.all(sources.map((path) => readFile(path)))
-  const classes = join(CACHE, `classes-${hashOf([jars, ...texts])}`)
+  const classes = join(CACHE, `classes-${hashOf([jars, ...flags, ...texts])}`)
   if (existsSync(classes)) return classes
   const fresh = `${classes}.${randomUUID()}`
-  await run('javac', ['-nowarn', '-encoding', 'UTF-8', '-d', fresh, '-cp', jars, ...sources], {
-    timeout: JAVAC_TIMEOUT_MS,
-    maxBuffer: MAX_OUTPUT_BYTES,
-  })
+  await run(
+    'javac',
+    ['-nowarn', '-encoding', 'UTF-8', ...flags, '-d', fresh, '-cp', jars, ...sources],
+    {
+      timeout: JAVAC_TIMEOUT_MS,
+      maxBuffer: MAX_OUTPUT_BYTES,
+    },
+  )
   try {
     await rename(fresh, classes)
   } catch (error) {

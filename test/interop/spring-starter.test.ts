@@ -55,7 +55,8 @@ async function startShop(project: string): Promise<JavaProcess> {
   const { accessKey, secretKey } = await security.createUser(cluster, shop)
   for (const name of ['orders', 'steps', 'audit', 'prices']) await createTopic(`${shop}-${name}`)
   const jars = await resolveJars(join(SOURCES, project, 'pom.xml'))
-  const classes = await compileJava(join(SOURCES, 'src'), jars)
+  // Spring Boot 2 cannot read the class files of Java 25.
+  const classes = await compileJava(join(SOURCES, 'src'), jars, ['--release', '17'])
   const clients = ['producer', 'consumer', 'pull-consumer'].flatMap((client) => [
     [`rocketmq.${client}.access-key`, accessKey],
     [`rocketmq.${client}.secret-key`, secretKey],
