@@ -63,7 +63,8 @@ export function ownOutcomes({ outcomes }: Results): readonly RowOutcome[] {
 function conditionsOf({ machine, options }: Omit<Results, 'outcomes'>): string {
   const { rounds, holdMs, javaHeap } = options
   const flags = `--rounds ${rounds} --hold ${holdMs} --java-heap ${javaHeap}`
-  return `${machine.cores} cores (${machine.processor}), Agena ${machine.agena}, ${flags}`
+  const programs = `Agena ${machine.agena}, Node ${Number.parseInt(machine.node, 10)}`
+  return `${machine.cores} cores (${machine.processor}), ${programs}, ${flags}`
 }
 
 function originOf({ date, machine, options }: Results): string {

@@ -90,6 +90,7 @@ test('a row of an earlier run is marked until it is measured again', () => {
   expect(begin('rows').outcomes).toEqual([])
   expect(begin('versus', true, SAMPLE_MACHINE)).toBe(before)
   expect(() => begin('versus', true)).toThrow('other conditions: 2 cores (Any)')
+  expect(() => begin('versus', true, { ...SAMPLE_MACHINE, node: '99.0.0' })).toThrow('conditions')
 })
 
 test('the pages show the sweep and its picture when the results have it', () => {
