@@ -85,3 +85,9 @@ test('AGENA_DEBUG=1 shows where it failed', async () => {
   expect(exitCode).toBe(1)
   expect(stderr).toMatch(/^ {4}at inspectStore /m)
 })
+
+test('a Node that is too old is named in one line', async () => {
+  const env = { NODE_OPTIONS: '--import=data:text/javascript,delete(Promise.withResolvers)' }
+  const stderr = `agena: needs Node 26 or newer, this is ${process.versions.node}\n`
+  expect(await runAgena(['--version'], { env })).toMatchObject({ exitCode: 1, stdout: '', stderr })
+})
