@@ -3,6 +3,7 @@
  * them. Method: counts of responses, on a clock that moves by 1 ms with each paused read. Thousands
  * of clients are simulated, turn by turn.
  */
+import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { RequestCode } from '../../../net/protocol/request-code.ts'
@@ -63,6 +64,14 @@ describe('on a broker', () => {
       .spyOn(performance, 'now')
       .mockImplementation(() => startMs + pauses.mock.calls.length)
     const storm = { isOver: false }
+    const hasThreads = Boolean(process.env['AGENA_NETWORK_THREADS'])
+    // When a thread responds depends on the system's scheduler, so the last accept counts there.
+    let acceptCount = 0
+    const onAccept = (): void => {
+      acceptCount += 1
+      if (hasThreads && acceptCount === NEW_COUNT) storm.isOver = true
+    }
+    subscribe('net.server.socket', onAccept)
     const sending = busy.map(async (send) => {
       let count = 0
       for (; !storm.isOver; count += 1) await send()
@@ -70,11 +79,13 @@ describe('on a broker', () => {
     })
     await Promise.all(Array.from({ length: NEW_COUNT }, () => connectNew()())).finally(() => {
       storm.isOver = true
+      unsubscribe('net.server.socket', onAccept)
     })
+    expect(acceptCount).toBe(NEW_COUNT)
     const roundTrips = await Promise.all(sending)
     expect(Math.max(...roundTrips)).toBeLessThan(NEW_COUNT / 4)
     // In threads, the reads that move the clock depend on the system's scheduler.
-    if (process.env['AGENA_NETWORK_THREADS']) return
+    if (hasThreads) return
     expect(Math.min(...roundTrips)).toBeGreaterThan(3)
   })
 })
