@@ -21,8 +21,8 @@ const readFile = promisify(read)
 export interface PoolLoad {
   /** A read this near to one in progress may hang with it, and does not get the last thread. */
   readonly reachBytes: number
-  /** Ends the load early when it returns false. */
-  readonly isWanted?: (() => boolean) | undefined
+  /** Ends the load early when it returns false. It is told how many extents are not queued yet. */
+  readonly isWanted?: ((leftCount: number) => boolean) | undefined
 }
 
 /** The pages of a read. */
@@ -69,13 +69,17 @@ export class LoadPool {
   async load(extents: readonly Extent[], load: PoolLoad): Promise<boolean> {
     const scratch = (this.#scratch ??= Buffer.allocUnsafeSlow(EXTENT_BYTES_MAX))
     const rest = extents.values()
+    let leftCount = extents.length
     let areWhole = true
+    const isWanted = (): boolean => load.isWanted?.(leftCount) !== false
     const readers = extents.slice(0, POOL_READS_MAX).map(async () => {
       for (const { file, position, lengthBytes, extraBytes } of rest) {
-        if (load.isWanted?.() === false) return
+        if (!isWanted()) return
+        leftCount -= 1
         const range = { path: file.path, position, lengthBytes }
         const room = (): Buffer => scratch.subarray(0, lengthBytes + extraBytes)
-        if (!(await this.#run(claimOf(load, range, extraBytes), range, room))) areWhole = false
+        const claim = claimOf(load, range, extraBytes)
+        if (!(await this.#run(claim, range, room, isWanted))) areWhole = false
       }
     })
     // No file may be open when the load has ended.
@@ -84,12 +88,17 @@ export class LoadPool {
     return areWhole
   }
 
-  async #run(claim: Claim, range: ColdRange, room: () => Buffer): Promise<boolean> {
+  async #run(
+    claim: Claim,
+    range: ColdRange,
+    room: () => Buffer,
+    isWanted?: () => boolean,
+  ): Promise<boolean> {
     if (this.#running.size === 0) this.#busySinceMs = performance.now()
     if (this.#mayStart(claim)) this.#running.add(claim)
     else await new Promise<void>((start) => this.#waiting.set(claim, start))
     try {
-      if (claim.load.isWanted?.() === false) return true
+      if (isWanted?.() === false) return true
       return await this.#read(range, room()).catch((cause: unknown) => {
         throw unreadable(range, cause)
       })

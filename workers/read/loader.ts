@@ -3,6 +3,7 @@
  *
  * Occasional loads go through Node's thread pool, because a thread of our own takes memory, and as
  * long to start as a hundred reads. It starts when the pool is busy, and ends when it is idle.
+ * A load that is slow in the pool moves to the thread, which can join it with others.
  */
 import { statSync } from 'node:fs'
 import { StoreError } from '../../engine/base/errors.ts'
@@ -16,7 +17,7 @@ import { threadScript } from '../threads/thread-script.ts'
 import { BLOCK_BYTES } from './dense-blocks.ts'
 import type { LoadReport } from './load-pipeline.ts'
 import { extentsOf, type FileRanges } from './load-plan.ts'
-import { LoadPool, unreadable } from './load-pool.ts'
+import { LoadPool, type PoolLoad, unreadable } from './load-pool.ts'
 import { LoadThread } from './load-thread.ts'
 
 /** The thread starts when the pool gets more than this within the period. */
@@ -25,6 +26,9 @@ const POOL_BYTES_MAX = 4 * MIB
 const POOL_PERIOD_MS = 1_000
 /** On a slow disk, few requests keep it busy for this long. */
 const POOL_BUSY_MS = 200
+/** A load moves if it has so many extents left after this time, in which the thread could start. */
+const MOVED_COUNT_MIN = 16
+const MOVED_AFTER_MS = 50
 /** After the thread has failed or found no room, the pool does all loads for this long. */
 const PAUSE_MS = 10_000
 /** Further flushes are expected for this long after one. */
@@ -68,7 +72,9 @@ export class Loader {
   /** See {@link LoadFiles}. */
   async load(files: readonly FileRanges[], options: LoadOptions = {}): Promise<boolean> {
     const { failure, isDeclined, isShort, isVerified } =
-      (await this.#loadInThread(files, options)) ?? (await this.#loadInPool(files))
+      (this.#isOccasional(files) ? await this.#loadInPoolWhileQuick(files) : undefined) ??
+      (await this.#loadInThread(files, options)) ??
+      (await this.#loadInPool(files))
     if (failure !== undefined) {
       const { message, code } = failure
       throw unreadable(failure, Object.assign(new Error(message), { code }))
@@ -98,19 +104,22 @@ export class Loader {
     { isFlushSync, onLingering, onThreadFailure }: LoadOptions,
   ): Promise<Outcome | undefined> {
     try {
-      const thread = this.#threadFor(files)
+      const thread = this.#availableThread()
       if (thread === undefined) return undefined
       const expected = performance.now() < this.#flushesUntilMs ? 'occasional' : undefined
       const load = thread.load(files, isFlushSync === true ? 'each send' : expected)
       for (;;) {
         const report = await load.reportOrStall()
         if (report !== undefined) return report
-        const inPool = this.#overtake(thread, files)
+        // The pool's small requests would slow the thread down when it resumes.
+        const inPool = this.#loadInPoolUntil(files, () => !thread.isStalled).catch(
+          () => 'failed' as const,
+        )
         onLingering?.(load.report)
         onLingering?.(inPool)
         const outcome = await Promise.race([load.report, inPool])
         // If the pool fails, the thread's report decides.
-        if (outcome !== 'resumed') return outcome === 'failed' ? await load.report : outcome
+        if (outcome !== undefined) return outcome === 'failed' ? await load.report : outcome
       }
     } catch (cause) {
       this.#pausedUntilMs = performance.now() + PAUSE_MS
@@ -119,18 +128,30 @@ export class Loader {
     }
   }
 
-  /** It ends when the thread resumes, since the pool's small requests would slow that down. */
-  async #overtake(
-    thread: LoadThread,
-    files: readonly FileRanges[],
-  ): Promise<Outcome | 'resumed' | 'failed'> {
-    let hasResumed = false
-    const isWanted = (): boolean => !(hasResumed ||= !thread.isStalled)
-    const outcome = await this.#loadInPool(files, isWanted).catch(() => 'failed' as const)
-    return hasResumed ? 'resumed' : outcome
+  /** @returns undefined to leave the load to the thread */
+  #loadInPoolWhileQuick(files: readonly FileRanges[]): Promise<Outcome | undefined> {
+    const untilMs = performance.now() + MOVED_AFTER_MS
+    return this.#loadInPoolUntil(
+      files,
+      (leftCount) => leftCount >= MOVED_COUNT_MIN && performance.now() >= untilMs,
+    )
   }
 
-  async #loadInPool(files: readonly FileRanges[], isWanted?: () => boolean): Promise<Outcome> {
+  /** @returns undefined if the condition has ended the load early */
+  async #loadInPoolUntil(
+    files: readonly FileRanges[],
+    condition: (leftCount: number) => boolean,
+  ): Promise<Outcome | undefined> {
+    let hasEnded = false
+    const isWanted = (leftCount: number): boolean => !(hasEnded ||= condition(leftCount))
+    const outcome = await this.#loadInPool(files, isWanted)
+    return hasEnded ? undefined : outcome
+  }
+
+  async #loadInPool(
+    files: readonly FileRanges[],
+    isWanted?: PoolLoad['isWanted'],
+  ): Promise<Outcome> {
     // Its few threads are for the loads that a reader waits for.
     if (files[0]?.checks === 'regions') return { isVerified: false, isDeclined: true }
     // The request on which the thread hangs may be a whole block.
@@ -139,10 +160,10 @@ export class Loader {
     return { isVerified: false, isShort: !isWhole }
   }
 
-  #threadFor(files: readonly FileRanges[]): LoadThread | undefined {
-    if (this.#thread?.isRunning === true) return this.#thread.isStalled ? undefined : this.#thread
+  /** Counts a load. @returns whether it is not worth starting the thread */
+  #isOccasional(files: readonly FileRanges[]): boolean {
+    if (this.#thread?.isRunning === true || !this.#mayUseThread) return false
     const nowMs = performance.now()
-    if (fileAccess() === 'portable' || nowMs < this.#pausedUntilMs) return undefined
     if (nowMs >= this.#period.endMs) {
       this.#period = { endMs: nowMs + POOL_PERIOD_MS, count: 0, bytes: 0 }
     }
@@ -151,10 +172,21 @@ export class Loader {
       period.count += 1
       period.bytes += lengthBytes
     }
-    const isOccasional = period.count <= POOL_COUNT_MAX && period.bytes <= POOL_BYTES_MAX
-    if (isOccasional && this.#pool.busyMs < POOL_BUSY_MS) return undefined
+    const isFew = period.count <= POOL_COUNT_MAX && period.bytes <= POOL_BYTES_MAX
+    return isFew && this.#pool.busyMs < POOL_BUSY_MS
+  }
+
+  get #mayUseThread(): boolean {
+    if (this.#thread?.isRunning === true) return !this.#thread.isStalled
+    return fileAccess() === 'native' && performance.now() >= this.#pausedUntilMs
+  }
+
+  /** Starts it if necessary. */
+  #availableThread(): LoadThread | undefined {
+    if (!this.#mayUseThread) return undefined
+    if (this.#thread?.isRunning === true) return this.#thread
     if (hasRoomForThread()) return (this.#thread = new LoadThread(this.#script))
-    this.#pausedUntilMs = nowMs + PAUSE_MS
+    this.#pausedUntilMs = performance.now() + PAUSE_MS
     return undefined
   }
 }

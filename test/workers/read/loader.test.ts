@@ -3,10 +3,12 @@ import { truncateSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import type { StoreError } from '../../../engine/base/errors.ts'
+import { performance } from '../../../engine/base/real-timers.ts'
 import { KIB, MIB } from '../../../engine/base/units.ts'
 import { loadedPages } from '../../../engine/file/loaded-pages.ts'
 import { nodeFileSystem } from '../../../engine/file/node-file-system.ts'
 import { dropFromCache } from '../../../net/cli/bench/host/page-cache.ts'
+import { LoadPool } from '../../../workers/read/load-pool.ts'
 import { Loader } from '../../../workers/read/loader.ts'
 import { isPortableRun } from '../../helpers/portable-run.ts'
 import { SteppedStore } from '../../helpers/stepped-store.ts'
@@ -43,6 +45,36 @@ function coldSegment(count: number) {
   const isResident = () => records.every((record) => segment.region.isResident(...record))
   return { folder: folder.path, segment, records, file, isResident }
 }
+
+/** Each read takes `readMs` on a simulated clock. */
+function timedPool(readMs: number) {
+  const positions = new Set<number>()
+  let nowMs = performance.now()
+  const clock = vi.spyOn(performance, 'now').mockImplementation(() => nowMs)
+  onTestFinished(() => clock.mockRestore())
+  const pool = new LoadPool(({ position }) => {
+    positions.add(position)
+    nowMs += readMs
+    return Promise.resolve(true)
+  })
+  return { pool, positions }
+}
+
+const scriptOf = (code: string) => new URL(`data:text/javascript,${encodeURIComponent(code)}`)
+/** Only a thread's loads end as verified. */
+const VERIFYING_THREAD = scriptOf(`
+  import { parentPort as port } from 'node:worker_threads'
+  port.once('message', () => port.on('message', ({ id }) => {
+    port.postMessage({ id, isVerified: true })
+  }))`)
+const FAILING_THREAD = scriptOf('throw new Error("no memory")')
+
+const queueLoad = (queueId: number, length: number) => [
+  {
+    path: 'log',
+    ranges: Array.from({ length }, (_, at) => [(4 * at + queueId) * 8 * KIB, KIB]).flat(),
+  },
+]
 
 it.each(COUNTS)('rejects the load of a missing file, and serves others: %s', async (_, count) => {
   const { folder, file } = coldSegment(count)
@@ -86,9 +118,33 @@ describe.skipIf(isPortableRun)('with mappings', () => {
     expect(await load()).toBe(false)
   })
 
+  it('moves the first loads of a catch-up to the thread when the pool is slow', async () => {
+    const { pool, positions } = timedPool(10)
+    const loader = new Loader(VERIFYING_THREAD, pool)
+    const loads = [0, 1, 2, 3].map((queueId) => loader.load(queueLoad(queueId, 32)))
+    expect(await Promise.all(loads)).toEqual([true, true, true, true])
+    expect(positions.size).toBeLessThan(10)
+  })
+
+  it.each([
+    ['a quick pool', 1, 32],
+    ['a short load', 100, 16],
+  ])('starts no thread for %s', async (_, readMs, count) => {
+    const { pool, positions } = timedPool(readMs)
+    expect(await new Loader(VERIFYING_THREAD, pool).load(queueLoad(0, count))).toBe(false)
+    expect(positions.size).toBe(count)
+  })
+
+  it('completes a moved load in the pool when its thread fails', async () => {
+    const { pool, positions } = timedPool(10)
+    const onThreadFailure = vi.fn<(failure: StoreError) => void>()
+    await new Loader(FAILING_THREAD, pool).load(queueLoad(0, 32), { onThreadFailure })
+    expect([positions.size, onThreadFailure.mock.calls.length]).toEqual([32, 1])
+  })
+
   it('leaves the loads to the pool when its thread fails, and says so', async () => {
     const { file, isResident } = coldSegment(150)
-    const loader = new Loader(new URL('data:text/javascript,throw new Error("no memory")'))
+    const loader = new Loader(FAILING_THREAD)
     const onFailure = vi.fn<(failure: StoreError) => void>()
     await loader.load([file], { onThreadFailure: onFailure })
     expect(isResident()).toBe(true)
