@@ -48,6 +48,8 @@ const MEASURED_SHARE_MIN = 0.9
 /** A sample of small requests may have one block. With more, a fallen bandwidth looks the same. */
 const STRAY_BYTES_MAX = 512 * KIB
 export const SAMPLE_VALID_MS = 10_000
+/** After such a pause, the earlier requests no longer hold up new ones. */
+const PAUSE_MS = 500
 /** Results that differ by at most this factor confirm each other. */
 const SAMPLE_ERROR = 2
 /** So many low samples in a row show another volume, or one whose burst has ended. */
@@ -114,6 +116,7 @@ export class DiskLimits {
   readonly #requests = new Rate()
   readonly #bytes = new Rate()
   #endedCount = 0
+  #notedMs = 0
   #hasFailed = false
   #isRateConfirmed = false
   #isBandwidthEstimated = false
@@ -133,6 +136,8 @@ export class DiskLimits {
 
   /** Notes requests that have ended while the disk was busy. */
   note(requests: readonly EndedRequest[], waitedMs: number, nowMs: number): void {
+    if (nowMs - waitedMs - this.#notedMs >= PAUSE_MS) this.#forgetBlocks(nowMs)
+    this.#notedMs = nowMs
     const sum = this.#sum
     for (const { askedBytes, holeCount } of requests) {
       if (askedBytes === 0) continue
@@ -164,6 +169,12 @@ export class DiskLimits {
     this.#requests.note(countPerMs, nowMs)
     this.correctionCount += 1
     this.update(nowMs)
+  }
+
+  /** Those before a pause must not hide the request rate, unless they still tell the bandwidth. */
+  #forgetBlocks(nowMs: number): void {
+    this.#followsLarge = false
+    if (this.#sum.largeBytes > 0 && this.#bytes.at(nowMs) !== undefined) this.#sum = new Sum()
   }
 
   /** On a slow disk, a dense block now and then must not hide what the small requests cost. */
@@ -237,8 +248,9 @@ export class DiskLimits {
     const isSlow = bytes !== undefined && bytes < FAST_BYTES_PER_MS
     this.leastRequestBytes = isSlow ? SLOW_REQUEST_BYTES_MIN : REQUEST_BYTES_MIN
     this.requestBytes = clamp(this.#worthBytesAt(nowMs), this.leastRequestBytes, REQUEST_BYTES_MAX)
-    // An unknown disk begins with the requests of one sample.
-    const count = Math.min(this.#wantedCount, SAMPLE_COUNT + this.#endedCount)
+    // An unknown disk begins with the requests of one sample. A slow one waits for that sample.
+    const isGrowing = !isSlow || Number.isFinite(this.#requests.last)
+    const count = Math.min(this.#wantedCount, SAMPLE_COUNT + (isGrowing ? this.#endedCount : 0))
     this.inFlightCountMax = clamp(count, IN_FLIGHT_COUNT_MIN, IN_FLIGHT_COUNT_MAX)
     const inFlightBytes =
       this.#bytes.last * (this.flushes === 'each send' ? FLUSH_WAIT_MS : IN_FLIGHT_MS)

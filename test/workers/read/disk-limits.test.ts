@@ -539,6 +539,31 @@ test('small requests that have waited behind large ones do not tell the request 
   expect(limits.requestBytes).toBeGreaterThan(128 * KIB)
 })
 
+test('after a pause, the first small requests tell the request rate', () => {
+  const limits = new DiskLimits()
+  // 20 MB/s and 100 IOPS. The second sample is not complete when the catch-up ends.
+  limits.note(requests(8, 512 * KIB), 210, 210)
+  limits.note(requests(4, 512 * KIB), 105, 315)
+  limits.note(requests(16, KIB), 160, 2000)
+  expect(limits.requestBytes / (20e6 / 100)).toBeCloseTo(1, 1)
+})
+
+test('blocks with pauses between them tell the bandwidth', () => {
+  const limits = new DiskLimits()
+  for (let second = 1; second <= 8; second += 1) {
+    limits.note(requests(1, 512 * KIB), 26, 1000 * second)
+  }
+  expect(limits.isFast).toBe(false)
+})
+
+test('a slow disk gets the requests of one sample until its rate is known', () => {
+  const limits = new DiskLimits()
+  limits.note(requests(100, 512 * KIB), 2600, 2600)
+  expect(limits.inFlightCountMax).toBe(16)
+  for (const nowMs of [2700, 2800]) limits.note(requests(300, KIB), 100, nowMs)
+  expect(limits.inFlightCountMax).toBe(64)
+})
+
 test('a block among many small requests does not hide the request rate of a slow disk', () => {
   const limits = new DiskLimits()
   // 100 IOPS and 20 MB/s.
