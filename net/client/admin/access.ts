@@ -17,8 +17,8 @@ import { readAnswer } from '../instance/remote-failure.ts'
 import { requestBody, requestFields } from '../instance/request-content.ts'
 import { type AdminCalls, addressOf, type BrokerTarget, isRefusal } from './admin-calls.ts'
 
-/** An `AclInfo` as a caller writes it. */
-interface AclInput {
+/** An {@link AclInfo} in which the optional fields may be left out. */
+export interface AclInput {
   readonly subject: string | undefined
   readonly policies: readonly {
     readonly policyType?: string | undefined
