@@ -6,6 +6,8 @@ import type { RowOutcome } from '../outcome.ts'
 import type { Machine } from './machine.ts'
 
 const FORMAT = 1
+/** These runs take up to an hour and a half, so they can be renewed in parts. */
+const RENEWED_NAMES = new Set(['versus', 'backlogs', 'backlog-releases'])
 
 /** All samples of a comparison, with its options and machine. */
 export interface Results {
@@ -35,7 +37,7 @@ export function beginResults(
     if (conditionsOf(before) === conditionsOf(results)) return before
     throw new Error(`cannot continue a run with other conditions: ${conditionsOf(before)}`)
   }
-  if (before === undefined || name !== 'versus') return { ...results, outcomes: [] }
+  if (before === undefined || !RENEWED_NAMES.has(name)) return { ...results, outcomes: [] }
   // What "sustained" means depends on the options.
   const kept = before.outcomes.filter(({ row }) => row.level !== 'sustained')
   return { ...results, outcomes: kept.map((one) => ({ origin: originOf(before), ...one })) }

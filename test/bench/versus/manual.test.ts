@@ -88,6 +88,7 @@ test('a row of an earlier run is marked until it is measured again', () => {
   expect(blocks['sizing']).toMatch(/memory ¹ .*\n¹ Another run: .*2027-01-02 on 2 cores \(Any\)/s)
   expect(blocks['sends']).not.toContain('¹')
   expect(begin('rows').outcomes).toEqual([])
+  expect(begin('backlogs').outcomes).toEqual(begin('versus').outcomes)
   expect(begin('versus', true, SAMPLE_MACHINE)).toBe(before)
   expect(() => begin('versus', true)).toThrow('other conditions: 2 cores (Any)')
   expect(() => begin('versus', true, { ...SAMPLE_MACHINE, node: '99.0.0' })).toThrow('conditions')
