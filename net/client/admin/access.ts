@@ -17,9 +17,14 @@ import { readAnswer } from '../instance/remote-failure.ts'
 import { requestBody, requestFields } from '../instance/request-content.ts'
 import { type AdminCalls, addressOf, type BrokerTarget, isRefusal } from './admin-calls.ts'
 
-/** An {@link AclInfo} in which the optional fields may be left out. */
+/** The permissions to give to a user. */
 export interface AclInput {
+  /** `User:NAME`. The user must exist. */
   readonly subject: string | undefined
+  /**
+   * Each entry needs a `resource` such as `Topic:Orders`, `actions` such as `Pub` and `Sub`, and
+   * the `decision` `Allow` or `Deny`.
+   */
   readonly policies: readonly {
     readonly policyType?: string | undefined
     readonly entries: readonly {
@@ -78,12 +83,12 @@ export class AccessAdmin {
     return (await this.#find(broker, RequestCode.AUTH_LIST_USER, extFields, UserInfos)) ?? []
   }
 
-  /** Adds policies of a subject. */
+  /** Adds entries to a user's ACL. An entry replaces the one for the same resource. */
   async createAcl(broker: BrokerTarget, acl: AclInput): Promise<void> {
     await this.#putAcl(broker, RequestCode.AUTH_CREATE_ACL, acl)
   }
 
-  /** Changes policies of a subject. */
+  /** Has the same effect as {@link createAcl}. */
   async updateAcl(broker: BrokerTarget, acl: AclInput): Promise<void> {
     await this.#putAcl(broker, RequestCode.AUTH_UPDATE_ACL, acl)
   }
