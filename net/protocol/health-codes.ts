@@ -109,7 +109,7 @@ export const HEALTH_CODES = {
   QUEUE_STUCK: {
     impact: 'none',
     alert: 'QueueStuck',
-    cause: 'for 15 s, reads of a queue have returned nothing although it has messages there',
+    cause: 'for 15 s, reads of a queue have hung, or have returned none of its messages',
     remedy: 'The log names the queue. Check the disk, then restart the broker or fail over.',
   },
   NO_WRITE_PERMISSION: {
