@@ -248,9 +248,8 @@ export class DiskLimits {
     const isSlow = bytes !== undefined && bytes < FAST_BYTES_PER_MS
     this.leastRequestBytes = isSlow ? SLOW_REQUEST_BYTES_MIN : REQUEST_BYTES_MIN
     this.requestBytes = clamp(this.#worthBytesAt(nowMs), this.leastRequestBytes, REQUEST_BYTES_MAX)
-    // An unknown disk begins with the requests of one sample. A slow one waits for that sample.
-    const isGrowing = !isSlow || Number.isFinite(this.#requests.last)
-    const count = Math.min(this.#wantedCount, SAMPLE_COUNT + (isGrowing ? this.#endedCount : 0))
+    // An unknown disk begins with the requests of one sample.
+    const count = Math.min(this.#wantedCount, SAMPLE_COUNT + this.#endedCount)
     this.inFlightCountMax = clamp(count, IN_FLIGHT_COUNT_MIN, IN_FLIGHT_COUNT_MAX)
     const inFlightBytes =
       this.#bytes.last * (this.flushes === 'each send' ? FLUSH_WAIT_MS : IN_FLIGHT_MS)

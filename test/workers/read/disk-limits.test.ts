@@ -556,12 +556,11 @@ test('blocks with pauses between them tell the bandwidth', () => {
   expect(limits.isFast).toBe(false)
 })
 
-test('a slow disk gets the requests of one sample until its rate is known', () => {
+test('fills the queue of a disk whose samples never tell its request rate', () => {
   const limits = new DiskLimits()
-  limits.note(requests(100, 512 * KIB), 2600, 2600)
-  expect(limits.inFlightCountMax).toBe(16)
-  for (const nowMs of [2700, 2800]) limits.note(requests(300, KIB), 100, nowMs)
-  expect(limits.inFlightCountMax).toBe(64)
+  // A sparse backlog with a few large messages, on a volume with a long latency.
+  limits.note([...requests(200, KIB), ...requests(4, 256 * KIB)], 100, 100)
+  expect(limits).toMatchObject({ isFast: false, inFlightCountMax: 64 })
 })
 
 test('a block among many small requests does not hide the request rate of a slow disk', () => {
