@@ -26,9 +26,9 @@ const POOL_BYTES_MAX = 4 * MIB
 const POOL_PERIOD_MS = 1_000
 /** On a slow disk, few requests keep it busy for this long. */
 const POOL_BUSY_MS = 200
-/** A load moves if it has so many extents left after this time, in which the thread could start. */
+/** With so many extents left after this time, the rest of a load outlasts the thread's start. */
 const MOVED_COUNT_MIN = 16
-const MOVED_AFTER_MS = 50
+const MOVED_AFTER_MS = 100
 /** After the thread has failed or found no room, the pool does all loads for this long. */
 const PAUSE_MS = 10_000
 /** Further flushes are expected for this long after one. */

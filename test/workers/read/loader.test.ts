@@ -123,11 +123,11 @@ describe.skipIf(isPortableRun)('with mappings', () => {
     const loader = new Loader(VERIFYING_THREAD, pool)
     const loads = [0, 1, 2, 3].map((queueId) => loader.load(queueLoad(queueId, 32)))
     expect(await Promise.all(loads)).toEqual([true, true, true, true])
-    expect(positions.size).toBeLessThan(10)
+    expect(positions.size).toBeLessThan(16)
   })
 
   it.each([
-    ['a quick pool', 1, 32],
+    ['one pull at 200 requests per second', 5, 32],
     ['a short load', 100, 16],
   ])('starts no thread for %s', async (_, readMs, count) => {
     const { pool, positions } = timedPool(readMs)
