@@ -387,7 +387,7 @@ export class ResidentReader {
       // A read that waits is repeated, so a filter returns its progress instead.
       const hasProgress = this.#hasExamined && missing.isEmpty
       if (hasProgress || result.messageCount >= AWAITED_COUNT_MAX) return NOT_AWAITED
-      if (load?.pending === undefined) this.#want(queue, request, missing)
+      if (load?.pending === undefined) this.#want(queue, request, result, missing)
       else missing.addPending(load.pending)
     } else {
       const flaw = physicalOffset < this.#trustedOffset ? this.#flawOf(queue, span) : undefined
@@ -404,7 +404,7 @@ export class ResidentReader {
   }
 
   /** Notes the current record as missing. Those of one read become one load. */
-  #want(queue: FiledQueue, request: GetRequest, missing: Missing): void {
+  #want(queue: FiledQueue, request: GetRequest, result: QueueRecords, missing: Missing): void {
     const { physicalOffset, recordBytes } = this.#unit
     const windows = this.#windows
     const isLocal = physicalOffset >= this.#log.segments.startOffset
@@ -415,7 +415,10 @@ export class ResidentReader {
     if (this.#wanted === undefined) {
       const list = new RecordList(request.filter === undefined)
       const read = { startOffset: request.queueOffset, reachCount: this.#unitCount }
-      missing.others.push(() => windows.open(queue, list, read))
+      const { maxOffset } = result
+      missing.others.push(
+        () => this.#shared?.noteMiss(queue, list, maxOffset) ?? windows.open(queue, list, read),
+      )
       this.#wanted = list
     }
     this.#wanted.add(physicalOffset, recordBytes)
@@ -478,7 +481,9 @@ export class ResidentReader {
       this.#reachOffset = Math.min(Math.max(listEnd, regionsEnd), memoryEnd)
     } else if (load?.pending === undefined) {
       span = source.find(physicalOffset, lengthBytes, this.#nowMs)
-      this.#reachOffset = (span && source.reachOf?.(span, this.#nowMs)) ?? 0
+      const residentEnd = (span && source.reachOf?.(span, this.#nowMs)) ?? 0
+      const unverifiedEnd = this.#shared?.unverifiedEnd(physicalOffset, this.#nowMs) ?? residentEnd
+      this.#reachOffset = Math.min(residentEnd, unverifiedEnd)
     }
     this.#anchor = span
     this.#load = load ?? this.#load

@@ -6,8 +6,9 @@
  *                 └─ behind ─┘└─ a read ─┘└─ ahead ──┘
  *
  * - A wide read spans regions, as with hundreds of queues, whose own windows would have no room. If
- *   such reads have made its beginning dense, the span of its queue's next read is loaded, and for
- *   a fast reader that of one more. Nothing is loaded for the reads that a backlog no longer has.
+ *   such reads have made its span dense, that of its queue's next read is loaded, and for a fast
+ *   reader that of one more. Nothing is loaded for the reads that a backlog no longer has. A read
+ *   that has missed its records counts at once, and its own span is loaded too.
  * - A narrow read has a window of its own, which guesses nothing. This one saves only CPU time, so
  *   it takes over after a run of full regions that were read in quick succession.
  *
@@ -15,11 +16,11 @@
  */
 import { usableMemory } from '../base/host.ts'
 import { performance } from '../base/real-timers.ts'
-import { KIB, MIB } from '../base/units.ts'
+import { KIB, MIB, PAGE_BYTES } from '../base/units.ts'
 import { within } from '../base/within.ts'
 import type { ReadableQueue } from '../queue/readable-queue.ts'
 import type { QueueRecords } from './queue-records.ts'
-import { RESIDENT_MS } from './read-windows.ts'
+import { RESIDENT_MS, type RecordList } from './read-windows.ts'
 import { MARGIN_BYTES } from './record-check.ts'
 import { CACHED_MS } from './resident-blocks.ts'
 
@@ -30,7 +31,10 @@ export const REGION_LOAD_BYTES = REGION_BYTES + 2 * MARGIN_BYTES
 const SPAN_BYTES_MAX = Math.min(256 * MIB, usableMemory() / 16)
 /** Regions of one load. They are reported together. */
 const LOAD_COUNT_MAX = 4
-/** So at most half of what is loaded is not wanted. */
+/**
+ * Each record counts with a further page. So an eighth of a region suffices with messages of 1 KiB:
+ * the disk would read all of it anyway, and their lists take more CPU time than the other records.
+ */
 const DENSE_BYTES = REGION_BYTES / 2
 const FULL_BYTES = (REGION_BYTES * 7) / 8
 /** Reads at this interval would often wait if only one span were loaded ahead. */
@@ -58,8 +62,9 @@ const AGE_MS_MAX = 5_000
 export type LoadRegions = (offsets: readonly number[]) => Promise<readonly number[]> | undefined
 
 class Region {
-  /** What each kind of read has wanted, as if the records of a read were spread evenly. */
+  /** What wide reads have wanted, see {@link DENSE_BYTES}. */
   wideBytes = 0
+  /** The same for narrow ones, as if the records of a read were spread evenly. */
   narrowBytes = 0
   narrowMs = 0
   isRequested = false
@@ -69,11 +74,10 @@ class Region {
   residentUntilMs = 0
 }
 
-/** The part of the log that a read spans, and the size of its records. */
+/** The part of the log that a read spans. */
 interface Read {
   readonly start: number
   readonly end: number
-  readonly totalBytes: number
   /** How many such reads its queue has left. */
   readonly restCount: number
   readonly atMs: number
@@ -88,6 +92,8 @@ export class SharedWindow {
   #pendingCount = 0
   #beganMs = 0
   #usedMs = 0
+  /** The latest `residentUntilMs`. */
+  #trustedUntilMs = 0
 
   constructor(load: LoadRegions) {
     this.#load = load
@@ -107,15 +113,38 @@ export class SharedWindow {
     if (spanBytes > SPAN_BYTES_MAX || end >= recentOffset) return
     const isWide = spanBytes >= REGION_BYTES
     if (!isWide && totalBytes > messageCount * NARROW_MESSAGE_BYTES_MAX) return
-    const nowMs = performance.now()
-    this.#expire(nowMs)
-    const before = this.#lastReads.get(queue)
-    if (before !== undefined && start < before.end) return
     const restCount = (maxOffset - nextBeginOffset) / messageCount
-    const read = { start, end, totalBytes, restCount, atMs: nowMs }
-    this.#lastReads.set(queue, read)
-    if (isWide) this.#noteWide(read, before)
-    else this.#noteNarrow(read)
+    const read = { start, end, restCount, atMs: performance.now() }
+    const before = this.#advance(queue, read)
+    if (before === 'behind') return
+    if (!isWide) return this.#noteNarrow(read, totalBytes)
+    for (const { physicalOffset, lengthBytes } of spans) this.#noteWide(physicalOffset, lengthBytes)
+    this.#requestAfter(read, before)
+  }
+
+  /**
+   * Notes the records that a read has missed.
+   * @param maxOffset of its queue
+   * @returns the load that it should wait for, instead of loading them itself
+   */
+  noteMiss(
+    queue: ReadableQueue,
+    list: RecordList,
+    maxOffset: number,
+  ): Promise<unknown> | undefined {
+    const { records, physicalEnd: end, endOffset, isUnfiltered } = list
+    const [start, lastOffset] = [records[0]!, records.at(-2)!]
+    const isWide = lastOffset - start >= REGION_BYTES && end - start <= SPAN_BYTES_MAX
+    if (!isUnfiltered || !isWide) return undefined
+    const restCount = (maxOffset - endOffset) / (records.length / 2)
+    const read = { start, end, restCount, atMs: performance.now() }
+    const before = this.#advance(queue, read)
+    if (before !== 'behind') {
+      for (let at = 0; at < records.length; at += 2) this.#noteWide(records[at]!, records[at + 1]!)
+      if (this.#isDense(read)) this.#request(regionOf(start), regionOf(lastOffset))
+      this.#requestAfter(read, before)
+    }
+    return this.covers(start, read.atMs) ? this.awaitedAt(queue, lastOffset) : undefined
   }
 
   /** Whether the log at an offset was verified a moment ago, or is on its way. */
@@ -138,10 +167,16 @@ export class SharedWindow {
 
   /** How far the records from an offset on are intact and in memory. At most that offset if not. */
   verifiedEnd(physicalOffset: number, nowMs: number): number {
-    if (nowMs - this.#usedMs >= PAUSE_MS) return 0
+    if (!this.#trustsAny(nowMs)) return 0
     let number = regionOf(physicalOffset - MARGIN_BYTES)
     while (nowMs < (this.#regions.get(number)?.residentUntilMs ?? 0)) number += 1
     return number * REGION_BYTES + MARGIN_BYTES
+  }
+
+  /** Where to ask again, if {@link verifiedEnd} has not vouched for an offset. */
+  unverifiedEnd(physicalOffset: number, nowMs: number): number {
+    if (!this.#trustsAny(nowMs)) return Number.POSITIVE_INFINITY
+    return (regionOf(physicalOffset - MARGIN_BYTES) + 1) * REGION_BYTES + MARGIN_BYTES
   }
 
   /** Loads that are in progress then report to the old regions. */
@@ -150,21 +185,35 @@ export class SharedWindow {
     this.#lastReads.clear()
   }
 
-  #noteWide({ start, end, totalBytes, restCount, atMs }: Read, before: Read | undefined): void {
-    const [first, last] = [regionOf(start), regionOf(end)]
-    const bytes = (totalBytes * REGION_BYTES) / (end - start)
-    for (let number = first; number < last; number += 1) this.#regionAt(number).wideBytes += bytes
-    // The last region of a read gets its share from the next one.
-    const passed = regionOf(before?.end ?? start) - 1
-    if (restCount === 0 || !(this.#isDense(first) || this.#isDense(passed))) return
+  #trustsAny(nowMs: number): boolean {
+    return nowMs < this.#trustedUntilMs && nowMs - this.#usedMs < PAUSE_MS
+  }
+
+  /** Makes a read the foremost of its queue, unless it is behind. @returns the one before it */
+  #advance(queue: ReadableQueue, read: Read): Read | undefined | 'behind' {
+    this.#expire(read.atMs)
+    const before = this.#lastReads.get(queue)
+    if (before !== undefined && read.start < before.end) return 'behind'
+    this.#lastReads.set(queue, read)
+    return before
+  }
+
+  #noteWide(physicalOffset: number, lengthBytes: number): void {
+    this.#regionAt(regionOf(physicalOffset)).wideBytes += lengthBytes + PAGE_BYTES
+  }
+
+  #requestAfter(read: Read, before: Read | undefined): void {
+    const { start, end, restCount, atMs } = read
+    // The first queue to reach a span finds only the one before it dense.
+    if (restCount === 0 || !((before && this.#isDense(before)) || this.#isDense(read))) return
     // One long span may only be the gap between two bursts.
     const spanBytes = Math.min(end - start, before ? before.end - before.start : SPAN_BYTES_MAX)
     const isFast = before !== undefined && atMs - before.atMs < FAST_READ_MS
     const aheadBytes = Math.min(spanBytes * Math.min(isFast ? 2 : 1, restCount), SPAN_BYTES_MAX)
-    this.#request(last, regionOf(end + aheadBytes) + 1)
+    this.#request(regionOf(end), regionOf(end + aheadBytes) + 1)
   }
 
-  #noteNarrow({ start, end, totalBytes, atMs }: Read): void {
+  #noteNarrow({ start, end, atMs }: Read, totalBytes: number): void {
     const [first, last] = [regionOf(start), regionOf(end)]
     const share = first === last ? 1 : (last * REGION_BYTES - start) / (end - start)
     const region = this.#regionAt(first)
@@ -175,8 +224,14 @@ export class SharedWindow {
     if (this.#endsRun(first - 2, atMs)) this.#request(last + 1, last + AHEAD_COUNT)
   }
 
-  #isDense(number: number): boolean {
-    return this.#regionAt(number).wideBytes >= DENSE_BYTES
+  /** Whether at least half of the regions of a span are, so it is no gap between two bursts. */
+  #isDense({ start, end }: Read): boolean {
+    const [first, last] = [regionOf(start), regionOf(end)]
+    let count = 0
+    for (let number = first; number < last; number += 1) {
+      if ((this.#regions.get(number)?.wideBytes ?? 0) >= DENSE_BYTES) count += 1
+    }
+    return count > 0 && 2 * count >= last - first
   }
 
   #endsRun(last: number, nowMs: number): boolean {
@@ -208,6 +263,9 @@ export class SharedWindow {
     const regions = offsets.map((offset) => this.#regionAt(regionOf(offset)))
     const pending = within(RESIDENT_MS, load).then((verified = []) => {
       for (const offset of verified) regions[offsets.indexOf(offset)]!.residentUntilMs = untilMs
+      if (verified.length > 0) this.#trustedUntilMs = Math.max(this.#trustedUntilMs, untilMs)
+      // A wait is no pause, or the reads that end it would request the same regions again.
+      this.#usedMs = performance.now()
       for (const region of regions) region.pending = undefined
       this.#pendingCount -= 1
     })

@@ -3,12 +3,13 @@ import { setImmediate as nextTick } from 'node:timers/promises'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { performance } from '../../../engine/base/real-timers.ts'
 import { KIB } from '../../../engine/base/units.ts'
-import { RESIDENT_MS } from '../../../engine/read/read-windows.ts'
+import { RESIDENT_MS, RecordList } from '../../../engine/read/read-windows.ts'
 import { MARGIN_BYTES } from '../../../engine/read/record-check.ts'
-import { REGION_BYTES, SharedWindow } from '../../../engine/read/shared-window.ts'
+import { type LoadRegions, REGION_BYTES, SharedWindow } from '../../../engine/read/shared-window.ts'
 
 const PULL_COUNT = 32
 const END = 32
+const QUEUES = Array.from({ length: 1024 }, () => ({}) as never)
 /** Of other topics, after each burst. */
 const GAP_BYTES = 40 * REGION_BYTES
 
@@ -24,6 +25,7 @@ function catchUp({
   backlogEnd = Number.POSITIVE_INFINITY,
   hanging = -1,
   resident = -1,
+  gapBytes = GAP_BYTES,
 }: Record<string, number>) {
   const now = vi.spyOn(performance, 'now')
   onTestFinished(() => now.mockRestore())
@@ -39,9 +41,9 @@ function catchUp({
   for (let start = 0; start < END * REGION_BYTES; start += PULL_COUNT * stride) {
     now.mockReturnValue((start / REGION_BYTES) * regionMs)
     for (const [index, queue] of queues.entries()) {
-      const spans = [0, PULL_COUNT - 1].map((at) => {
+      const spans = Array.from({ length: PULL_COUNT }, (_, at) => {
         const own = start + index * lengthBytes + at * stride
-        return { physicalOffset: own + Math.floor(own / burstBytes) * GAP_BYTES, lengthBytes }
+        return { physicalOffset: own + Math.floor(own / burstBytes) * gapBytes, lengthBytes }
       })
       const read = {
         spans,
@@ -65,8 +67,9 @@ it.each([
   ['more queues', { queueCount: 64 }, 4],
   ['many slow queues', { queueCount: 1024, regionMs: 40 }, 8],
   ['many fast queues', { queueCount: 1024 }, 16],
+  ['a quarter of many queues', { queueCount: 1024, readCount: 256 }, 16],
   ['many queues whose backlogs end', { queueCount: 1024, backlogEnd: END }, 0],
-])('loads each region once, ahead of %s that want all', (_name, load, aheadCount) => {
+])('loads each region once, ahead of %s', (_name, load, aheadCount) => {
   const { loaded } = catchUp(load)
   expect(loaded[0]).toBeLessThanOrEqual(12)
   expect(loaded).toEqual(loaded.map((_, index) => loaded[0]! + index))
@@ -75,7 +78,12 @@ it.each([
 
 it.each([
   ['a few queues want three quarters', { readCount: 3 }],
-  ['many queues want a quarter', { queueCount: 1024, readCount: 256 }],
+  ['many queues want a sixteenth', { queueCount: 1024, readCount: 64 }],
+  [
+    'they want a third, in large messages',
+    { queueCount: 60, readCount: 20, lengthBytes: 64 * KIB },
+  ],
+  ['they want a fifth, in bursts', { queueCount: 1024, burstBytes: 8e6, gapBytes: 32e6 }],
   ['many groups want the same queue', { readCount: 1, groupCount: 8 }],
   ['a few queues come in short bursts', { burstBytes: 6_000_000 }],
   ['more queues come in longer bursts', { queueCount: 64, burstBytes: 37_000_000 }],
@@ -125,6 +133,47 @@ it('gives up a load that hangs, so that its readers load their own records', asy
   await window.awaitedAt(queue, offset)
   expect([window.awaitedAt(queue, offset), window.covers(offset, 0)]).toEqual([undefined, false])
   expect(window.verifiedEnd(offset, 0)).toBeLessThanOrEqual(offset)
+})
+
+/** The first reads of all queues miss their records. @returns the loads that they wait for */
+function missAll(window: SharedWindow, { maxOffset = PULL_COUNT, isUnfiltered = true } = {}) {
+  return QUEUES.flatMap((queue, index) => {
+    const list = new RecordList(isUnfiltered)
+    for (let at = 0; at < PULL_COUNT; at += 1) list.add((at * QUEUES.length + index) * KIB, KIB)
+    list.endOffset = PULL_COUNT
+    return window.noteMiss(queue, list, maxOffset) ?? []
+  })
+}
+
+it.each([
+  ['only their own span at the end of a backlog', { maxOffset: PULL_COUNT }, 8],
+  ['the next span too', { maxOffset: 10 * PULL_COUNT }, 17],
+])('loads %s for the first reads that miss, and lets most of them wait', (_name, reads, count) => {
+  const load = vi.fn<LoadRegions>(async (offsets) => offsets)
+  const waits = missAll(new SharedWindow(load), reads)
+  const loaded = load.mock.calls.flat(2).map((offset) => offset / REGION_BYTES)
+  expect(loaded).toEqual(Array.from({ length: count }, (_, index) => index))
+  expect(waits.length / QUEUES.length).toBeCloseTo(0.9, 1)
+})
+
+it('loads no region for filtered reads that miss', () => {
+  const load = vi.fn<LoadRegions>()
+  expect(missAll(new SharedWindow(load), { isUnfiltered: false })).toEqual([])
+  expect(load).not.toHaveBeenCalled()
+})
+
+it('lets no read wait twice for regions that hang', async () => {
+  const window = new SharedWindow(() => new Promise(() => undefined))
+  await Promise.all(missAll(window))
+  expect(missAll(window)).toEqual([])
+})
+
+it('ends an unverified run where the next region may be verified', async () => {
+  const { window } = catchUp({ corrupt: 20 })
+  await nextTick()
+  const offset = 20.5 * REGION_BYTES
+  expect(window.unverifiedEnd(offset, 0)).toBe(21 * REGION_BYTES + MARGIN_BYTES)
+  expect(window.unverifiedEnd(offset, RESIDENT_MS)).toBe(Number.POSITIVE_INFINITY)
 })
 
 it('ignores the loads that began before the log was cut', async () => {

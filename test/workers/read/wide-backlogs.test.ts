@@ -7,6 +7,7 @@ import { KIB, MIB } from '../../../engine/base/units.ts'
 import { QUEUE_OFFSET_AT } from '../../../engine/format/record-format.ts'
 import { RESIDENT_MS } from '../../../engine/read/read-windows.ts'
 import { SharedWindow } from '../../../engine/read/shared-window.ts'
+import { VerifiedRecords } from '../../../engine/read/verified-records.ts'
 import type { FileRanges } from '../../../workers/read/load-plan.ts'
 import { StoreReader } from '../../../workers/read/store-reader.ts'
 import { coldDisk } from '../../helpers/cold-disk.ts'
@@ -33,7 +34,7 @@ stepped.reput()
 const { region } = stepped.store.log.segments.first!
 
 /** Reads all queues from a cold disk, which loads regions more slowly than they are read. */
-async function catchUp({ declinesRegions = false } = {}) {
+async function catchUp({ declinesRegions = false, countedOffset = STEADY_OFFSET } = {}) {
   const disk = coldDisk(stepped)
   const seen = { failed: [] as number[], count: 0, listedCount: 0 }
   // On an overloaded host, the reader rightly gives up a region.
@@ -45,7 +46,7 @@ async function catchUp({ declinesRegions = false } = {}) {
     const isRegions = file!.checks === 'regions'
     if (isRegions) regionStarts.set(file!, Date.now())
     for (let tick = 0; tick < (isRegions ? 8 : 1); tick += 1) await nextTick()
-    const isCounted = !isOverdue() && !isRegions && file!.ranges[0]! > STEADY_OFFSET
+    const isCounted = !isOverdue() && !isRegions && file!.ranges[0]! >= countedOffset
     if (isCounted) seen.listedCount += file!.ranges.length / 2
     regionStarts.delete(file!)
     return !(isRegions && declinesRegions) && disk.load(file!).isVerified
@@ -69,6 +70,28 @@ async function catchUp({ declinesRegions = false } = {}) {
 
 it('waits for a late region, instead of loading its records a second time', async () => {
   expect(await catchUp()).toEqual({ failed: [], count: offsets.length, listedCount: 0 })
+})
+
+it('lists the records of only the first few reads', async () => {
+  const { listedCount } = await catchUp({ countedOffset: 0 })
+  expect(listedCount).toBeLessThan((QUEUE_COUNT * 32) / 2)
+})
+
+it('verifies only those records of a read that lie before its verified regions', () => {
+  const verifiedOffset = offsets[10 * QUEUE_COUNT]!
+  coldDisk(stepped)
+  region.isResident = () => true
+  stepped.store.reader.parts.source.distrust(0, OPTIONS.segmentBytes)
+  const reader = new StoreReader(stepped.store, async () => false, silentLogger)
+  const request = { queueOffset: 0, messageCountMax: 32 }
+  // This finds the blocks of the next read in memory.
+  reader.queueInMemory('T', 0, request)
+  using _ = vi.spyOn(SharedWindow.prototype, 'unverifiedEnd').mockReturnValue(verifiedOffset)
+  using verifiedEnd = vi.spyOn(SharedWindow.prototype, 'verifiedEnd')
+  verifiedEnd.mockImplementation((offset) => (offset < verifiedOffset ? 0 : STEADY_OFFSET))
+  using verified = vi.spyOn(VerifiedRecords.prototype, 'add')
+  expect(reader.queueInMemory('T', 1, request)?.messageCount).toBe(32)
+  expect(verified).toHaveBeenCalledTimes(10)
 })
 
 it('waits for no region beyond the records that fit into its response', () => {
