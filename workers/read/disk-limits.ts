@@ -171,7 +171,10 @@ export class DiskLimits {
     this.update(nowMs)
   }
 
-  /** Those before a pause must not hide the request rate, unless they still tell the bandwidth. */
+  /**
+   * After a pause, the sample of the next small requests starts without the blocks of the last
+   * catch-up. It keeps them only while the bandwidth is unknown, since they may tell that.
+   */
   #forgetBlocks(nowMs: number): void {
     this.#followsLarge = false
     if (this.#sum.largeBytes > 0 && this.#bytes.at(nowMs) !== undefined) this.#sum = new Sum()
