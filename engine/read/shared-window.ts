@@ -7,8 +7,8 @@
  *
  * - A wide read spans regions, as with hundreds of queues, whose own windows would have no room. If
  *   such reads have made its span dense, that of its queue's next read is loaded, and for a fast
- *   reader that of one more. Nothing is loaded for the reads that a backlog no longer has. A read
- *   that has missed its records counts at once, and its own span is loaded too.
+ *   reader that of one more. Nothing is loaded for the reads that a backlog no longer has. On a
+ *   disk that is known to be fast, a read counts as soon as it misses, and gets its own span too.
  * - A narrow read has a window of its own, which guesses nothing. This one saves only CPU time, so
  *   it takes over after a run of full regions that were read in quick succession.
  *
@@ -31,11 +31,8 @@ export const REGION_LOAD_BYTES = REGION_BYTES + 2 * MARGIN_BYTES
 const SPAN_BYTES_MAX = Math.min(256 * MIB, usableMemory() / 16)
 /** Regions of one load. They are reported together. */
 const LOAD_COUNT_MAX = 4
-/**
- * Each record counts with a further page. So an eighth of a region suffices with messages of 1 KiB:
- * the disk would read all of it anyway, and their lists take more CPU time than the other records.
- */
-const DENSE_BYTES = REGION_BYTES / 2
+/** Half a block of the loader, which reads a block whole when that has many wanted records. */
+const CELL_BYTES = 256 * KIB
 const FULL_BYTES = (REGION_BYTES * 7) / 8
 /** Reads at this interval would often wait if only one span were loaded ahead. */
 const FAST_READ_MS = RESIDENT_MS / 4
@@ -62,9 +59,12 @@ const AGE_MS_MAX = 5_000
 export type LoadRegions = (offsets: readonly number[]) => Promise<readonly number[]> | undefined
 
 class Region {
-  /** What wide reads have wanted, see {@link DENSE_BYTES}. */
+  /** What wide reads have wanted, with a further page for the CPU time of listing each record. */
   wideBytes = 0
-  /** The same for narrow ones, as if the records of a read were spread evenly. */
+  /** A bit for each cell in which one of those records begins, and the size of these cells. */
+  cells = 0
+  cellBytes = 0
+  /** What narrow reads have wanted, as if the records of a read were spread evenly. */
   narrowBytes = 0
   narrowMs = 0
   isRequested = false
@@ -94,6 +94,8 @@ export class SharedWindow {
   #usedMs = 0
   /** The latest `residentUntilMs`. */
   #trustedUntilMs = 0
+  /** Whether the last load has succeeded in time. The loader declines them on a slow disk. */
+  #isDiskFast = false
 
   constructor(load: LoadRegions) {
     this.#load = load
@@ -135,7 +137,7 @@ export class SharedWindow {
     const { records, physicalEnd: end, endOffset, isUnfiltered } = list
     const [start, lastOffset] = [records[0]!, records.at(-2)!]
     const isWide = lastOffset - start >= REGION_BYTES && end - start <= SPAN_BYTES_MAX
-    if (!isUnfiltered || !isWide) return undefined
+    if (!this.#isDiskFast || !isUnfiltered || !isWide) return undefined
     const restCount = (maxOffset - endOffset) / (records.length / 2)
     const read = { start, end, restCount, atMs: performance.now() }
     const before = this.#advance(queue, read)
@@ -199,7 +201,12 @@ export class SharedWindow {
   }
 
   #noteWide(physicalOffset: number, lengthBytes: number): void {
-    this.#regionAt(regionOf(physicalOffset)).wideBytes += lengthBytes + PAGE_BYTES
+    const number = regionOf(physicalOffset)
+    const region = this.#regionAt(number)
+    const cell = 1 << ((physicalOffset - number * REGION_BYTES) / CELL_BYTES)
+    if ((region.cells & cell) === 0) region.cellBytes += Math.max(lengthBytes, CELL_BYTES)
+    region.cells |= cell
+    region.wideBytes += lengthBytes + PAGE_BYTES
   }
 
   #requestAfter(read: Read, before: Read | undefined): void {
@@ -224,14 +231,18 @@ export class SharedWindow {
     if (this.#endsRun(first - 2, atMs)) this.#request(last + 1, last + AHEAD_COUNT)
   }
 
-  /** Whether at least half of the regions of a span are, so it is no gap between two bursts. */
+  /**
+   * Whether half of a span is wanted. An eighth suffices for scattered messages of 1 KiB, since the
+   * disk would read all of it anyway. Bursts count only with their cells.
+   */
   #isDense({ start, end }: Read): boolean {
     const [first, last] = [regionOf(start), regionOf(end)]
-    let count = 0
+    let bytes = 0
     for (let number = first; number < last; number += 1) {
-      if ((this.#regions.get(number)?.wideBytes ?? 0) >= DENSE_BYTES) count += 1
+      const region = this.#regions.get(number)
+      if (region !== undefined) bytes += Math.min(region.wideBytes, region.cellBytes)
     }
-    return count > 0 && 2 * count >= last - first
+    return bytes > 0 && 2 * bytes >= (last - first) * REGION_BYTES
   }
 
   #endsRun(last: number, nowMs: number): boolean {
@@ -263,9 +274,8 @@ export class SharedWindow {
     const regions = offsets.map((offset) => this.#regionAt(regionOf(offset)))
     const pending = within(RESIDENT_MS, load).then((verified = []) => {
       for (const offset of verified) regions[offsets.indexOf(offset)]!.residentUntilMs = untilMs
-      if (verified.length > 0) this.#trustedUntilMs = Math.max(this.#trustedUntilMs, untilMs)
-      // A wait is no pause, or the reads that end it would request the same regions again.
-      this.#usedMs = performance.now()
+      this.#isDiskFast = verified.length > 0
+      if (this.#isDiskFast) this.#trustedUntilMs = Math.max(this.#trustedUntilMs, untilMs)
       for (const region of regions) region.pending = undefined
       this.#pendingCount -= 1
     })

@@ -5,7 +5,7 @@ import { performance } from '../../../engine/base/real-timers.ts'
 import { KIB } from '../../../engine/base/units.ts'
 import { RESIDENT_MS, RecordList } from '../../../engine/read/read-windows.ts'
 import { MARGIN_BYTES } from '../../../engine/read/record-check.ts'
-import { type LoadRegions, REGION_BYTES, SharedWindow } from '../../../engine/read/shared-window.ts'
+import { REGION_BYTES, SharedWindow } from '../../../engine/read/shared-window.ts'
 
 const PULL_COUNT = 32
 const END = 32
@@ -26,6 +26,8 @@ function catchUp({
   hanging = -1,
   resident = -1,
   gapBytes = GAP_BYTES,
+  /** From one queue that is read to the next. */
+  stepCount = 1,
 }: Record<string, number>) {
   const now = vi.spyOn(performance, 'now')
   onTestFinished(() => now.mockRestore())
@@ -42,7 +44,7 @@ function catchUp({
     now.mockReturnValue((start / REGION_BYTES) * regionMs)
     for (const [index, queue] of queues.entries()) {
       const spans = Array.from({ length: PULL_COUNT }, (_, at) => {
-        const own = start + index * lengthBytes + at * stride
+        const own = start + index * stepCount * lengthBytes + at * stride
         return { physicalOffset: own + Math.floor(own / burstBytes) * gapBytes, lengthBytes }
       })
       const read = {
@@ -67,7 +69,7 @@ it.each([
   ['more queues', { queueCount: 64 }, 4],
   ['many slow queues', { queueCount: 1024, regionMs: 40 }, 8],
   ['many fast queues', { queueCount: 1024 }, 16],
-  ['a quarter of many queues', { queueCount: 1024, readCount: 256 }, 16],
+  ['a quarter of many queues', { queueCount: 1024, readCount: 256, stepCount: 4 }, 16],
   ['many queues whose backlogs end', { queueCount: 1024, backlogEnd: END }, 0],
 ])('loads each region once, ahead of %s', (_name, load, aheadCount) => {
   const { loaded } = catchUp(load)
@@ -78,7 +80,9 @@ it.each([
 
 it.each([
   ['a few queues want three quarters', { readCount: 3 }],
-  ['many queues want a sixteenth', { queueCount: 1024, readCount: 64 }],
+  ['many queues want a sixteenth', { queueCount: 1024, readCount: 64, stepCount: 16 }],
+  ['they want a quarter, side by side', { queueCount: 1024, readCount: 256 }],
+  ['they want a quarter, in short bursts', { queueCount: 256, burstBytes: 2e6, gapBytes: 6e6 }],
   [
     'they want a third, in large messages',
     { queueCount: 60, readCount: 20, lengthBytes: 64 * KIB },
@@ -145,26 +149,43 @@ function missAll(window: SharedWindow, { maxOffset = PULL_COUNT, isUnfiltered = 
   })
 }
 
+/** A window that has loaded the regions of an earlier catch-up. */
+async function afterCatchUp(load: Record<string, number> = {}) {
+  const { window, loaded } = catchUp(load)
+  await nextTick()
+  window.clear()
+  loaded.length = 0
+  return { window, loaded }
+}
+
 it.each([
   ['only their own span at the end of a backlog', { maxOffset: PULL_COUNT }, 8],
   ['the next span too', { maxOffset: 10 * PULL_COUNT }, 17],
-])('loads %s for the first reads that miss, and lets most of them wait', (_name, reads, count) => {
-  const load = vi.fn<LoadRegions>(async (offsets) => offsets)
-  const waits = missAll(new SharedWindow(load), reads)
-  const loaded = load.mock.calls.flat(2).map((offset) => offset / REGION_BYTES)
-  expect(loaded).toEqual(Array.from({ length: count }, (_, index) => index))
-  expect(waits.length / QUEUES.length).toBeCloseTo(0.9, 1)
-})
+])(
+  'loads %s for the first reads that miss, and lets most of them wait',
+  async (_name, reads, count) => {
+    const { window, loaded } = await afterCatchUp()
+    const waits = missAll(window, reads)
+    expect(loaded).toEqual(Array.from({ length: count }, (_, index) => index))
+    expect(waits.length / QUEUES.length).toBeCloseTo(0.75, 1)
+  },
+)
 
-it('loads no region for filtered reads that miss', () => {
-  const load = vi.fn<LoadRegions>()
-  expect(missAll(new SharedWindow(load), { isUnfiltered: false })).toEqual([])
-  expect(load).not.toHaveBeenCalled()
+it.each([
+  ['that have a filter', {}, false],
+  ['on an unknown disk', { readCount: 1 }, true],
+  ['after a load that has failed', { corrupt: END + 4 }, true],
+])('loads nothing for misses %s', async (_, earlier, isUnfiltered) => {
+  const { window, loaded } = await afterCatchUp(earlier)
+  expect([missAll(window, { isUnfiltered }), loaded]).toEqual([[], []])
 })
 
 it('lets no read wait twice for regions that hang', async () => {
-  const window = new SharedWindow(() => new Promise(() => undefined))
-  await Promise.all(missAll(window))
+  const { window } = await afterCatchUp({ hanging: 7 })
+  const waits = missAll(window)
+  expect(waits.length).toBeGreaterThan(0)
+  await Promise.all(waits)
+  window.clear()
   expect(missAll(window)).toEqual([])
 })
 

@@ -34,8 +34,8 @@ stepped.reput()
 const { region } = stepped.store.log.segments.first!
 
 /** Reads all queues from a cold disk, which loads regions more slowly than they are read. */
-async function catchUp({ declinesRegions = false, countedOffset = STEADY_OFFSET } = {}) {
-  const disk = coldDisk(stepped)
+async function catchUp({ declinesRegions = false, isSecond = false } = {}) {
+  let disk = coldDisk(stepped)
   const seen = { failed: [] as number[], count: 0, listedCount: 0 }
   // On an overloaded host, the reader rightly gives up a region.
   const regionStarts = new Map<FileRanges, number>()
@@ -46,7 +46,7 @@ async function catchUp({ declinesRegions = false, countedOffset = STEADY_OFFSET 
     const isRegions = file!.checks === 'regions'
     if (isRegions) regionStarts.set(file!, Date.now())
     for (let tick = 0; tick < (isRegions ? 8 : 1); tick += 1) await nextTick()
-    const isCounted = !isOverdue() && !isRegions && file!.ranges[0]! >= countedOffset
+    const isCounted = !isOverdue() && !isRegions && (isSecond || file!.ranges[0]! > STEADY_OFFSET)
     if (isCounted) seen.listedCount += file!.ranges.length / 2
     regionStarts.delete(file!)
     return !(isRegions && declinesRegions) && disk.load(file!).isVerified
@@ -64,7 +64,13 @@ async function catchUp({ declinesRegions = false, countedOffset = STEADY_OFFSET 
       }
     }
   }
-  await Promise.all(Array.from({ length: QUEUE_COUNT }, consume))
+  const consumeAll = () => Promise.all(Array.from({ length: QUEUE_COUNT }, consume))
+  if (isSecond) {
+    await consumeAll()
+    disk = coldDisk(stepped)
+    seen.listedCount = 0
+  }
+  await consumeAll()
   return seen
 }
 
@@ -72,8 +78,8 @@ it('waits for a late region, instead of loading its records a second time', asyn
   expect(await catchUp()).toEqual({ failed: [], count: offsets.length, listedCount: 0 })
 })
 
-it('lists the records of only the first few reads', async () => {
-  const { listedCount } = await catchUp({ countedOffset: 0 })
+it('lists the records of only the first few reads, once the disk is known', async () => {
+  const { listedCount } = await catchUp({ isSecond: true })
   expect(listedCount).toBeLessThan((QUEUE_COUNT * 32) / 2)
 })
 
