@@ -171,7 +171,7 @@ export class ResidentReader {
     if (!begin(result, request.queueOffset, Math.max(minOffset, hiddenCount), maxOffset)) return
     const units = this.#findUnits(queue, tail, request, missing)
     if (this.#unitCount <= 0) return
-    const regions = units === this.#built ? this.#awaitedRegions(queue, request) : undefined
+    const regions = units === this.#built ? this.#awaitedRegions(request) : undefined
     if (regions !== undefined) return missing.addPending(regions)
     this.#collect(queue, units, request, result, missing)
     if (this.#load !== undefined) this.#readAhead(this.#load, queue, request)
@@ -286,7 +286,7 @@ export class ResidentReader {
   }
 
   /** For a read of built units. A filter may want none of their records. */
-  #awaitedRegions(queue: ReadableQueue, request: GetRequest): Promise<unknown> | undefined {
+  #awaitedRegions(request: GetRequest): Promise<unknown> | undefined {
     if (request.filter !== undefined || this.#shared?.isLoading !== true) return undefined
     const built = this.#built
     const { countMax, bytesMax } = this.#boundsOf(this.isCountedAsHot(built.physicalOffset(0)))
@@ -294,7 +294,10 @@ export class ResidentReader {
     let roomBytes = Math.min(request.bytesMax ?? bytesMax, bytesMax) - built.recordBytes(0)
     let last = 0
     while (last + 1 < count && (roomBytes -= built.recordBytes(last + 1)) >= 0) last += 1
-    return this.#shared.awaitedAt(queue, built.physicalOffset(last))
+    const lastOffset = built.physicalOffset(last)
+    // Live readers gain nothing from a region.
+    if (lastOffset >= this.#source.trustedOffset) return undefined
+    return this.#shared.awaitedAt(built.physicalOffset(0), lastOffset)
   }
 
   #collect(
@@ -415,9 +418,10 @@ export class ResidentReader {
     if (this.#wanted === undefined) {
       const list = new RecordList(request.filter === undefined)
       const read = { startOffset: request.queueOffset, reachCount: this.#unitCount }
-      const { maxOffset } = result
+      const [found, { maxOffset }] = [result.spans.slice(), result]
       missing.others.push(
-        () => this.#shared?.noteMiss(queue, list, maxOffset) ?? windows.open(queue, list, read),
+        () =>
+          this.#shared?.noteMiss(queue, found, list, maxOffset) ?? windows.open(queue, list, read),
       )
       this.#wanted = list
     }

@@ -19,6 +19,7 @@ import { performance } from '../base/real-timers.ts'
 import { KIB, MIB, PAGE_BYTES } from '../base/units.ts'
 import { within } from '../base/within.ts'
 import type { ReadableQueue } from '../queue/readable-queue.ts'
+import type { LogRange } from './log-span.ts'
 import type { QueueRecords } from './queue-records.ts'
 import { RESIDENT_MS, type RecordList } from './read-windows.ts'
 import { MARGIN_BYTES } from './record-check.ts'
@@ -46,17 +47,23 @@ const RUN_MS = RESIDENT_MS / 2
 const AHEAD_COUNT = 4
 /** Lists of larger messages cost little per byte. */
 const NARROW_MESSAGE_BYTES_MAX = 8 * KIB
+/** The loader declines all loads on a slow disk. Elsewhere, those at the end of a segment fail. */
+const FAILED_COUNT_MAX = 2
 /** All is forgotten after such a pause, and at this age. */
 const PAUSE_MS = 2 * CACHED_MS
 const AGE_MS_MAX = 5_000
 
 /**
- * Brings {@link REGION_LOAD_BYTES} from each offset into memory, unless they are there or the disk
- * is slow. It never rejects: the next read of a missing record reports why.
+ * Brings {@link REGION_LOAD_BYTES} from each offset into memory, unless the disk is slow. It never
+ * rejects: the next read of a missing record reports why.
+ * @param isGuess whether those in memory are left out. Otherwise reads wait for their verification.
  * @returns the offsets of those that are now mapped, and intact between their margins; undefined
  *   if none needs a load
  */
-export type LoadRegions = (offsets: readonly number[]) => Promise<readonly number[]> | undefined
+export type LoadRegions = (
+  offsets: readonly number[],
+  isGuess: boolean,
+) => Promise<readonly number[]> | undefined
 
 class Region {
   /** What wide reads have wanted, with a further page for the CPU time of listing each record. */
@@ -94,8 +101,8 @@ export class SharedWindow {
   #usedMs = 0
   /** The latest `residentUntilMs`. */
   #trustedUntilMs = 0
-  /** Whether the last load has succeeded in time. The loader declines them on a slow disk. */
-  #isDiskFast = false
+  /** Loads in a row that have verified nothing. Infinite at first, and after one that was late. */
+  #failedCount = Number.POSITIVE_INFINITY
 
   constructor(load: LoadRegions) {
     this.#load = load
@@ -125,28 +132,31 @@ export class SharedWindow {
   }
 
   /**
-   * Notes the records that a read has missed.
+   * Notes a read that has missed records.
+   * @param found its records before those
    * @param maxOffset of its queue
    * @returns the load that it should wait for, instead of loading them itself
    */
   noteMiss(
     queue: ReadableQueue,
-    list: RecordList,
+    found: readonly LogRange[],
+    missed: RecordList,
     maxOffset: number,
   ): Promise<unknown> | undefined {
-    const { records, physicalEnd: end, endOffset, isUnfiltered } = list
-    const [start, lastOffset] = [records[0]!, records.at(-2)!]
+    const { records, physicalEnd: end, endOffset, isUnfiltered } = missed
+    const [start, lastOffset] = [found[0]?.physicalOffset ?? records[0]!, records.at(-2)!]
     const isWide = lastOffset - start >= REGION_BYTES && end - start <= SPAN_BYTES_MAX
     if (!this.#isDiskFast || !isUnfiltered || !isWide) return undefined
-    const restCount = (maxOffset - endOffset) / (records.length / 2)
+    const restCount = (maxOffset - endOffset) / (found.length + records.length / 2)
     const read = { start, end, restCount, atMs: performance.now() }
     const before = this.#advance(queue, read)
     if (before !== 'behind') {
+      for (const one of found) this.#noteWide(one.physicalOffset, one.lengthBytes)
       for (let at = 0; at < records.length; at += 2) this.#noteWide(records[at]!, records[at + 1]!)
-      if (this.#isDense(read)) this.#request(regionOf(start), regionOf(lastOffset))
+      if (this.#isDense(read)) this.#request(regionOf(start), regionOf(lastOffset), false)
       this.#requestAfter(read, before)
     }
-    return this.covers(start, read.atMs) ? this.awaitedAt(queue, lastOffset) : undefined
+    return this.covers(records[0]!, read.atMs) ? this.awaitedAt(start, lastOffset) : undefined
   }
 
   /** Whether the log at an offset was verified a moment ago, or is on its way. */
@@ -157,14 +167,14 @@ export class SharedWindow {
   }
 
   /**
-   * The load that a read should wait for, if the last one of its queue was wide. Otherwise both
-   * would verify its records, and the read would take CPU time from a loader that is late already.
-   * @param physicalOffset of its last record
+   * The load that a read should wait for, if it is wide. Otherwise both would verify its records,
+   * and the read would take CPU time from a loader that is late already.
+   * @param firstOffset of its first record
+   * @param lastOffset of its last one
    */
-  awaitedAt(queue: ReadableQueue, physicalOffset: number): Promise<unknown> | undefined {
-    const before = this.#lastReads.get(queue)
-    if (before === undefined || before.end - before.start < REGION_BYTES) return undefined
-    return this.#regions.get(regionOf(physicalOffset - MARGIN_BYTES))?.pending
+  awaitedAt(firstOffset: number, lastOffset: number): Promise<unknown> | undefined {
+    if (lastOffset - firstOffset < REGION_BYTES) return undefined
+    return this.#regions.get(regionOf(lastOffset - MARGIN_BYTES))?.pending
   }
 
   /** How far the records from an offset on are intact and in memory. At most that offset if not. */
@@ -185,6 +195,10 @@ export class SharedWindow {
   clear(): void {
     this.#regions = new Map()
     this.#lastReads.clear()
+  }
+
+  get #isDiskFast(): boolean {
+    return this.#failedCount <= FAILED_COUNT_MAX
   }
 
   #trustsAny(nowMs: number): boolean {
@@ -254,7 +268,7 @@ export class SharedWindow {
     return true
   }
 
-  #request(first: number, last: number): void {
+  #request(first: number, last: number, isGuess = true): void {
     const offsets: number[] = []
     for (let number = first; number <= last; number += 1) {
       const region = this.#regionAt(number)
@@ -262,20 +276,23 @@ export class SharedWindow {
       region.isRequested = true
     }
     for (let at = 0; at < offsets.length; at += LOAD_COUNT_MAX) {
-      this.#start(offsets.slice(at, at + LOAD_COUNT_MAX))
+      this.#start(offsets.slice(at, at + LOAD_COUNT_MAX), isGuess)
     }
   }
 
-  #start(offsets: readonly number[]): void {
+  #start(offsets: readonly number[], isGuess: boolean): void {
     // The trust counts from the start, because many regions may take seconds.
     const untilMs = performance.now() + RESIDENT_MS
-    const load = this.#load(offsets)
+    const load = this.#load(offsets, isGuess)
     if (load === undefined) return
     const regions = offsets.map((offset) => this.#regionAt(regionOf(offset)))
-    const pending = within(RESIDENT_MS, load).then((verified = []) => {
-      for (const offset of verified) regions[offsets.indexOf(offset)]!.residentUntilMs = untilMs
-      this.#isDiskFast = verified.length > 0
-      if (this.#isDiskFast) this.#trustedUntilMs = Math.max(this.#trustedUntilMs, untilMs)
+    const pending = within(RESIDENT_MS, load).then((verified) => {
+      this.#failedCount += verified === undefined ? Number.POSITIVE_INFINITY : 1
+      for (const offset of verified ?? []) {
+        regions[offsets.indexOf(offset)]!.residentUntilMs = untilMs
+        this.#trustedUntilMs = Math.max(this.#trustedUntilMs, untilMs)
+        this.#failedCount = 0
+      }
       for (const region of regions) region.pending = undefined
       this.#pendingCount -= 1
     })

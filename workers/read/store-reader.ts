@@ -143,7 +143,7 @@ export class StoreReader {
     this.#waiting = new WaitingReads((missing) => this.#load(missing), this.retryPolicy)
     this.#source = localSource(store, this.#loadFiles)
     if (canMap(store.files))
-      this.#shared = new SharedWindow((offsets) => this.#loadRegions(offsets))
+      this.#shared = new SharedWindow((offsets, isGuess) => this.#loadRegions(offsets, isGuess))
     this.#resident = this.#createResident()
   }
 
@@ -444,33 +444,41 @@ export class StoreReader {
 
   /** Only in the local segments. The reads that follow meet a failure again, and report it. */
   #preload(physicalOffsets: readonly number[], bytesMax: number): NowOrLater<unknown> {
-    const cold = this.#coldRanges(physicalOffsets, bytesMax)
+    const cold = this.#coldOf(this.#localRanges(physicalOffsets, bytesMax))
     return cold.length > 0 && Promise.allSettled([this.#track(this.#source.load(cold))])
   }
 
   /** See `LoadRegions`. It begins at once, since one tick may serve all queues of a catch-up. */
-  #loadRegions(offsets: readonly number[]): Promise<number[]> | undefined {
-    const cold = this.#coldRanges(offsets, REGION_LOAD_BYTES)
-    return cold.length === 0 ? undefined : this.#track(this.#verifyRegions(cold))
+  #loadRegions(offsets: readonly number[], isGuess: boolean): Promise<number[]> | undefined {
+    const local = this.#localRanges(offsets, REGION_LOAD_BYTES)
+    const regions = isGuess ? this.#coldOf(local) : local
+    return regions.length === 0 ? undefined : this.#track(this.#verifyRegions(regions))
   }
 
-  async #verifyRegions(cold: readonly LogRange[]): Promise<number[]> {
-    const ranges = cold.flatMap(({ physicalOffset, lengthBytes }) => [physicalOffset, lengthBytes])
+  async #verifyRegions(regions: readonly LogRange[]): Promise<number[]> {
+    const ranges = regions.flatMap(({ physicalOffset, lengthBytes }) => [
+      physicalOffset,
+      lengthBytes,
+    ])
     const [load] = await Promise.allSettled([loadRecords(this.#source, ranges, 'regions')])
     if (load.status === 'rejected' || !load.value) return []
-    const whole = cold.filter(({ lengthBytes }) => lengthBytes === REGION_LOAD_BYTES)
+    const whole = regions.filter(({ lengthBytes }) => lengthBytes === REGION_LOAD_BYTES)
     return whole.map(({ physicalOffset }) => physicalOffset)
   }
 
-  /** The local ranges that are not in memory. None goes beyond its segment or the log. */
-  #coldRanges(physicalOffsets: readonly number[], bytesMax: number): LogRange[] {
+  #coldOf(ranges: readonly LogRange[]): LogRange[] {
+    return ranges.filter((one) => !this.spanInMemory(one.physicalOffset, one.lengthBytes))
+  }
+
+  /** None goes beyond its segment or the log. */
+  #localRanges(physicalOffsets: readonly number[], bytesMax: number): LogRange[] {
     const { segments, writtenOffset } = this.#store.log
     const { segmentBytes, startOffset } = segments
     return physicalOffsets.flatMap((physicalOffset): LogRange[] => {
       const end = Math.min(alignDown(physicalOffset, segmentBytes) + segmentBytes, writtenOffset)
       const lengthBytes = Math.min(bytesMax, end - physicalOffset)
       if (physicalOffset < startOffset || lengthBytes <= 0) return []
-      return this.spanInMemory(physicalOffset, lengthBytes) ? [] : [{ physicalOffset, lengthBytes }]
+      return [{ physicalOffset, lengthBytes }]
     })
   }
 

@@ -21,6 +21,7 @@ function catchUp({
   lengthBytes = KIB,
   regionMs = 0,
   corrupt = -1,
+  declinedFrom = Number.POSITIVE_INFINITY,
   burstBytes = Number.POSITIVE_INFINITY,
   backlogEnd = Number.POSITIVE_INFINITY,
   hanging = -1,
@@ -32,10 +33,11 @@ function catchUp({
   const now = vi.spyOn(performance, 'now')
   onTestFinished(() => now.mockRestore())
   const loaded: number[] = []
-  const window = new SharedWindow((offsets) => {
-    if (offsets.includes(resident * REGION_BYTES)) return undefined
+  const window = new SharedWindow((offsets, isGuess) => {
+    if (isGuess && offsets.includes(resident * REGION_BYTES)) return undefined
     if (offsets.includes(hanging * REGION_BYTES)) return new Promise(() => undefined)
     loaded.push(...offsets.map((offset) => offset / REGION_BYTES))
+    if (offsets[0]! >= declinedFrom * REGION_BYTES) return Promise.resolve([])
     return Promise.resolve(offsets.filter((offset) => offset !== corrupt * REGION_BYTES))
   })
   const queues = Array.from({ length: readCount }, () => ({}) as never)
@@ -59,7 +61,7 @@ function catchUp({
       }
     }
   }
-  return { window, loaded, queue: queues[0]! }
+  return { window, loaded }
 }
 
 it.each([
@@ -116,26 +118,24 @@ it('vouches only for verified regions, and only for a moment', async () => {
   expect(vouches(startOf(15), RESIDENT_MS)).toBe(false)
 })
 
-it('lets only the reads of a wide catch-up wait, and only for a load in progress', async () => {
+it('lets only wide reads wait, and only for a load in progress', async () => {
   const inRegion = (number: number) => number * REGION_BYTES + MARGIN_BYTES
-  const { window, queue } = catchUp({ queueCount: 1024, resident: 20 })
-  expect(window.awaitedAt(queue, inRegion(20))).toBeUndefined()
-  expect(window.awaitedAt({} as never, inRegion(30))).toBeUndefined()
-  const narrow = catchUp({})
-  expect(narrow.window.awaitedAt(narrow.queue, inRegion(30))).toBeUndefined()
-  const awaited = window.awaitedAt(queue, inRegion(30))
+  const { window } = catchUp({ queueCount: 1024, resident: 20 })
+  expect(window.awaitedAt(0, inRegion(20))).toBeUndefined()
+  expect(window.awaitedAt(inRegion(29.5), inRegion(30))).toBeUndefined()
+  const awaited = window.awaitedAt(0, inRegion(30))
   expect(awaited).toBeInstanceOf(Promise)
   await awaited
-  expect(window.awaitedAt(queue, inRegion(30))).toBeUndefined()
+  expect(window.awaitedAt(0, inRegion(30))).toBeUndefined()
   expect(window.verifiedEnd(inRegion(30), 0)).toBeGreaterThan(inRegion(30))
 })
 
 it('gives up a load that hangs, so that its readers load their own records', async () => {
   const offset = 30 * REGION_BYTES + MARGIN_BYTES
-  const { window, queue } = catchUp({ queueCount: 1024, hanging: 30 })
+  const { window } = catchUp({ queueCount: 1024, hanging: 30 })
   expect(window.covers(offset, 0)).toBe(true)
-  await window.awaitedAt(queue, offset)
-  expect([window.awaitedAt(queue, offset), window.covers(offset, 0)]).toEqual([undefined, false])
+  await window.awaitedAt(0, offset)
+  expect([window.awaitedAt(0, offset), window.covers(offset, 0)]).toEqual([undefined, false])
   expect(window.verifiedEnd(offset, 0)).toBeLessThanOrEqual(offset)
 })
 
@@ -145,7 +145,7 @@ function missAll(window: SharedWindow, { maxOffset = PULL_COUNT, isUnfiltered = 
     const list = new RecordList(isUnfiltered)
     for (let at = 0; at < PULL_COUNT; at += 1) list.add((at * QUEUES.length + index) * KIB, KIB)
     list.endOffset = PULL_COUNT
-    return window.noteMiss(queue, list, maxOffset) ?? []
+    return window.noteMiss(queue, [], list, maxOffset) ?? []
   })
 }
 
@@ -164,7 +164,8 @@ it.each([
 ])(
   'loads %s for the first reads that miss, and lets most of them wait',
   async (_name, reads, count) => {
-    const { window, loaded } = await afterCatchUp()
+    // The last regions of a log are incomplete. The first lists bring others into memory.
+    const { window, loaded } = await afterCatchUp({ declinedFrom: END + 3, resident: 2 })
     const waits = missAll(window, reads)
     expect(loaded).toEqual(Array.from({ length: count }, (_, index) => index))
     expect(waits.length / QUEUES.length).toBeCloseTo(0.75, 1)
@@ -174,7 +175,7 @@ it.each([
 it.each([
   ['that have a filter', {}, false],
   ['on an unknown disk', { readCount: 1 }, true],
-  ['after a load that has failed', { corrupt: END + 4 }, true],
+  ['after three loads were declined', { declinedFrom: END + 2 }, true],
 ])('loads nothing for misses %s', async (_, earlier, isUnfiltered) => {
   const { window, loaded } = await afterCatchUp(earlier)
   expect([missAll(window, { isUnfiltered }), loaded]).toEqual([[], []])

@@ -5,6 +5,7 @@ import { StoreError } from '../../../engine/base/errors.ts'
 import { silentLogger } from '../../../engine/base/logger.ts'
 import { KIB, MIB } from '../../../engine/base/units.ts'
 import { QUEUE_OFFSET_AT } from '../../../engine/format/record-format.ts'
+import { MappedLog } from '../../../engine/read/mapped-log.ts'
 import { RESIDENT_MS } from '../../../engine/read/read-windows.ts'
 import { SharedWindow } from '../../../engine/read/shared-window.ts'
 import { VerifiedRecords } from '../../../engine/read/verified-records.ts'
@@ -33,8 +34,14 @@ const offsets = Array.from({ length: QUEUE_COUNT * MESSAGE_COUNT }, (_, index) =
 stepped.reput()
 const { region } = stepped.store.log.segments.first!
 
+interface CatchUp {
+  readonly declinesRegions?: boolean
+  /** With it, there are two, and the second is counted from its start. */
+  readonly beforeSecond?: () => void
+}
+
 /** Reads all queues from a cold disk, which loads regions more slowly than they are read. */
-async function catchUp({ declinesRegions = false, isSecond = false } = {}) {
+async function catchUp({ declinesRegions = false, beforeSecond }: CatchUp = {}) {
   let disk = coldDisk(stepped)
   const seen = { failed: [] as number[], count: 0, listedCount: 0 }
   // On an overloaded host, the reader rightly gives up a region.
@@ -46,7 +53,8 @@ async function catchUp({ declinesRegions = false, isSecond = false } = {}) {
     const isRegions = file!.checks === 'regions'
     if (isRegions) regionStarts.set(file!, Date.now())
     for (let tick = 0; tick < (isRegions ? 8 : 1); tick += 1) await nextTick()
-    const isCounted = !isOverdue() && !isRegions && (isSecond || file!.ranges[0]! > STEADY_OFFSET)
+    const isCounted =
+      !isOverdue() && !isRegions && (beforeSecond !== undefined || file!.ranges[0]! > STEADY_OFFSET)
     if (isCounted) seen.listedCount += file!.ranges.length / 2
     regionStarts.delete(file!)
     return !(isRegions && declinesRegions) && disk.load(file!).isVerified
@@ -65,8 +73,9 @@ async function catchUp({ declinesRegions = false, isSecond = false } = {}) {
     }
   }
   const consumeAll = () => Promise.all(Array.from({ length: QUEUE_COUNT }, consume))
-  if (isSecond) {
+  if (beforeSecond !== undefined) {
     await consumeAll()
+    beforeSecond()
     disk = coldDisk(stepped)
     seen.listedCount = 0
   }
@@ -78,8 +87,10 @@ it('waits for a late region, instead of loading its records a second time', asyn
   expect(await catchUp()).toEqual({ failed: [], count: offsets.length, listedCount: 0 })
 })
 
-it('lists the records of only the first few reads, once the disk is known', async () => {
-  const { listedCount } = await catchUp({ isSecond: true })
+it('leaves most of the first reads to the regions, once the disk is known', async () => {
+  using verified = vi.spyOn(VerifiedRecords.prototype, 'add')
+  const { listedCount } = await catchUp({ beforeSecond: () => verified.mockClear() })
+  expect(verified.mock.calls.length).toBeLessThan((QUEUE_COUNT * 32) / 2)
   expect(listedCount).toBeLessThan((QUEUE_COUNT * 32) / 2)
 })
 
@@ -100,14 +111,20 @@ it('verifies only those records of a read that lie before its verified regions',
   expect(verified).toHaveBeenCalledTimes(10)
 })
 
-it('waits for no region beyond the records that fit into its response', () => {
+it.each([
+  ['beyond the records that fit into its response', MIB, [offsets[2 * QUEUE_COUNT]]],
+  ['of recent records', 0, []],
+])('waits for no region %s', (_name, trustedOffset, awaited) => {
+  using _trusted = vi
+    .spyOn(MappedLog.prototype, 'trustedOffset', 'get')
+    .mockReturnValue(trustedOffset)
   using _ = vi.spyOn(SharedWindow.prototype, 'isLoading', 'get').mockReturnValue(true)
   using awaitedAt = vi.spyOn(SharedWindow.prototype, 'awaitedAt')
   region.isResident = () => true
   const reader = new StoreReader(stepped.store, async () => false, silentLogger)
   const request = { queueOffset: 0, messageCountMax: 32, bytesMax: 10 * KIB }
   expect(reader.queueInMemory('T', 0, request)?.messageCount).toBe(3)
-  expect(awaitedAt.mock.calls.map(([, offset]) => offset)).toEqual([offsets[2 * QUEUE_COUNT]])
+  expect(awaitedAt.mock.calls.map(([, offset]) => offset)).toEqual(awaited)
 })
 
 it('loads its own records when the loader declines the regions', async () => {
