@@ -1,5 +1,5 @@
 /**
- * Reads the log ahead by position, when the queues that catch up want most of it between them. The
+ * Reads the log ahead by position, when the queues that catch up want much of it between them. The
  * loader then maps and verifies each region once and in order, and needs no lists of records.
  *
  *     regions:  … ████████████▓▓▓▓▓▓▓▓▓▓▓▓▒▒▒▒▒▒▒▒▒▒▒▒ …

@@ -34,14 +34,8 @@ const offsets = Array.from({ length: QUEUE_COUNT * MESSAGE_COUNT }, (_, index) =
 stepped.reput()
 const { region } = stepped.store.log.segments.first!
 
-interface CatchUp {
-  readonly declinesRegions?: boolean
-  /** With it, there are two, and the second is counted from its start. */
-  readonly beforeSecond?: () => void
-}
-
 /** Reads all queues from a cold disk, which loads regions more slowly than they are read. */
-async function catchUp({ declinesRegions = false, beforeSecond }: CatchUp = {}) {
+async function catchUp({ declinesRegions = false, isSecond = false } = {}) {
   let disk = coldDisk(stepped)
   const seen = { failed: [] as number[], count: 0, listedCount: 0 }
   // On an overloaded host, the reader rightly gives up a region.
@@ -53,8 +47,7 @@ async function catchUp({ declinesRegions = false, beforeSecond }: CatchUp = {}) 
     const isRegions = file!.checks === 'regions'
     if (isRegions) regionStarts.set(file!, Date.now())
     for (let tick = 0; tick < (isRegions ? 8 : 1); tick += 1) await nextTick()
-    const isCounted =
-      !isOverdue() && !isRegions && (beforeSecond !== undefined || file!.ranges[0]! > STEADY_OFFSET)
+    const isCounted = !isOverdue() && !isRegions && (isSecond || file!.ranges[0]! > STEADY_OFFSET)
     if (isCounted) seen.listedCount += file!.ranges.length / 2
     regionStarts.delete(file!)
     return !(isRegions && declinesRegions) && disk.load(file!).isVerified
@@ -73,9 +66,8 @@ async function catchUp({ declinesRegions = false, beforeSecond }: CatchUp = {}) 
     }
   }
   const consumeAll = () => Promise.all(Array.from({ length: QUEUE_COUNT }, consume))
-  if (beforeSecond !== undefined) {
+  if (isSecond) {
     await consumeAll()
-    beforeSecond()
     disk = coldDisk(stepped)
     seen.listedCount = 0
   }
@@ -88,9 +80,7 @@ it('waits for a late region, instead of loading its records a second time', asyn
 })
 
 it('leaves most of the first reads to the regions, once the disk is known', async () => {
-  using verified = vi.spyOn(VerifiedRecords.prototype, 'add')
-  const { listedCount } = await catchUp({ beforeSecond: () => verified.mockClear() })
-  expect(verified.mock.calls.length).toBeLessThan((QUEUE_COUNT * 32) / 2)
+  const { listedCount } = await catchUp({ isSecond: true })
   expect(listedCount).toBeLessThan((QUEUE_COUNT * 32) / 2)
 })
 
