@@ -35,11 +35,12 @@ stepped.reput()
 const { region } = stepped.store.log.segments.first!
 
 /** Reads all queues from a cold disk, which loads regions more slowly than they are read. */
-async function catchUp({ declinesRegions = false, isSecond = false } = {}) {
+async function catchUp({ declinesRegions = false, isSecond = false, residentBytes = 0 } = {}) {
   let disk = coldDisk(stepped)
   const seen = { failed: [] as number[], count: 0, listedCount: 0 }
   // On an overloaded host, the reader rightly gives up a region.
   const regionStarts = new Map<FileRanges, number>()
+  const loadedOffsets: number[] = []
   let wasOverdue = false
   const isOverdue = () =>
     (wasOverdue ||= [...regionStarts.values()].some((ms) => Date.now() - ms > RESIDENT_MS / 2))
@@ -49,6 +50,7 @@ async function catchUp({ declinesRegions = false, isSecond = false } = {}) {
     for (let tick = 0; tick < (isRegions ? 8 : 1); tick += 1) await nextTick()
     const isCounted = !isOverdue() && !isRegions && (isSecond || file!.ranges[0]! > STEADY_OFFSET)
     if (isCounted) seen.listedCount += file!.ranges.length / 2
+    if (isRegions) loadedOffsets.push(file!.ranges[0]!)
     regionStarts.delete(file!)
     return !(isRegions && declinesRegions) && disk.load(file!).isVerified
   }
@@ -69,19 +71,25 @@ async function catchUp({ declinesRegions = false, isSecond = false } = {}) {
   if (isSecond) {
     await consumeAll()
     disk = coldDisk(stepped)
-    seen.listedCount = 0
+    disk.load({ path: 'log', ranges: [0, residentBytes] })
+    seen.listedCount = loadedOffsets.length = 0
   }
   await consumeAll()
-  return seen
+  return { ...seen, hasFirstRegion: wasOverdue || loadedOffsets.includes(0) }
 }
 
 it('waits for a late region, instead of loading its records a second time', async () => {
-  expect(await catchUp()).toEqual({ failed: [], count: offsets.length, listedCount: 0 })
+  expect(await catchUp()).toMatchObject({ failed: [], count: offsets.length, listedCount: 0 })
 })
 
 it('leaves most of the first reads to the regions, once the disk is known', async () => {
   const { listedCount } = await catchUp({ isSecond: true })
   expect(listedCount).toBeLessThan((QUEUE_COUNT * 32) / 2)
+})
+
+it('has the loader verify also the part of the first reads that is in memory', async () => {
+  const seen = await catchUp({ isSecond: true, residentBytes: 5 * MIB })
+  expect(seen).toMatchObject({ failed: [], hasFirstRegion: true })
 })
 
 it('verifies only those records of a read that lie before its verified regions', () => {
