@@ -47,16 +47,22 @@ export class RecordsAhead {
   list(queue: ReadableQueue, request: AheadRequest): RecordList | undefined {
     const list = new RecordList(request.filter === undefined)
     list.endOffset = request.fromOffset
-    try {
+    return unlessUnreadable(() => {
       for (let count = 0; count < LIST_UNITS_MAX; count += STEP_UNITS) {
         if (!this.#extend(list, queue, request)) break
       }
       return this.#isNew(list) ? undefined : list
-    } catch (error) {
-      if (systemErrorCode(error) === undefined) throw error
-      // The present read has succeeded. The one that needs these files reports their failure.
-      return undefined
-    }
+    })
+  }
+
+  /** See `LocateMessage`. Asking for a unit makes the kernel read it. */
+  locate(queue: ReadableQueue, queueOffset: number, unitsOffset: number): number | undefined {
+    return unlessUnreadable(() => {
+      const { units, count } = this.#readUnits(queue, queueOffset, unitsOffset)
+      if (count <= 0) return undefined
+      units.get(0, this.#unit)
+      return this.#unit.physicalOffset
+    })
   }
 
   /** Adds the records of the next units. @returns whether more may follow */
@@ -100,6 +106,16 @@ export class RecordsAhead {
     const source = this.#source
     if (records.length === 0 || records.at(-2)! < source.trustedOffset) return false
     return source.find(records.at(-2)!, records.at(-1)!, performance.now()) !== undefined
+  }
+}
+
+function unlessUnreadable<Result>(read: () => Result): Result | undefined {
+  try {
+    return read()
+  } catch (error) {
+    if (systemErrorCode(error) === undefined) throw error
+    // The present read has succeeded. The one that needs these files reports their failure.
+    return undefined
   }
 }
 

@@ -223,6 +223,12 @@ export class ResidentReader {
     return Math.min(localOffset, history.minOffsetOf(queue))
   }
 
+  /** @internal See `LocateMessage`. */
+  locate(queue: ReadableQueue, queueOffset: number): number | undefined {
+    if (this.isInHistory(queue, queueOffset)) return undefined
+    return this.#ahead.locate(queue, queueOffset, this.unitsOffset)
+  }
+
   /** Whether a message exists, and only the source has its unit. */
   isInHistory(queue: ReadableQueue, queueOffset: number): boolean {
     const { history } = this.#source

@@ -10,7 +10,8 @@
  *   reader that of one more. Nothing is loaded for the reads that a backlog no longer has. On a
  *   disk that is known to be fast, a read counts as soon as it misses, and gets its own span too.
  * - A narrow read has a window of its own, which guesses nothing. This one saves only CPU time, so
- *   it takes over after a run of full regions that were read in quick succession.
+ *   it takes over after a run of full regions that were read in quick succession, and only as far
+ *   as the queue's units show that its records continue without a gap.
  *
  * Like the windows of queues, this only saves time, and may be dropped at any moment.
  */
@@ -42,8 +43,8 @@ const FAST_READ_MS = RESIDENT_MS / 4
  * their trust ends. The time asks for about 80 MB/s, which a slow CPU also reaches with lists.
  * Whether the disk is fast enough is the loader's decision.
  */
-const RUN_COUNT = 8
-const RUN_MS = RESIDENT_MS / 2
+const RUN_COUNT = 2
+const RUN_MS = RESIDENT_MS / 8
 const AHEAD_COUNT = 4
 /** Lists of larger messages cost little per byte. */
 const NARROW_MESSAGE_BYTES_MAX = 8 * KIB
@@ -64,6 +65,9 @@ export type LoadRegions = (
   offsets: readonly number[],
   isGuess: boolean,
 ) => Promise<readonly number[]> | undefined
+
+/** The physical offset of a message; undefined if it has no unit, or that is not in memory. */
+export type LocateMessage = (queue: ReadableQueue, queueOffset: number) => number | undefined
 
 class Region {
   /** What wide reads have wanted, with a further page for the CPU time of listing each record. */
@@ -92,6 +96,7 @@ interface Read {
 
 export class SharedWindow {
   readonly #load: LoadRegions
+  readonly #locate: LocateMessage
   /** By their numbers. */
   #regions = new Map<number, Region>()
   /** The foremost of each queue, so that further groups do not count. */
@@ -104,8 +109,9 @@ export class SharedWindow {
   /** Loads in a row that have verified nothing. Infinite at first, and after one that was late. */
   #failedCount = Number.POSITIVE_INFINITY
 
-  constructor(load: LoadRegions) {
+  constructor(load: LoadRegions, locate: LocateMessage) {
     this.#load = load
+    this.#locate = locate
   }
 
   get isLoading(): boolean {
@@ -126,7 +132,10 @@ export class SharedWindow {
     const read = { start, end, restCount, atMs: performance.now() }
     const before = this.#advance(queue, read)
     if (before === 'behind') return
-    if (!isWide) return this.#noteNarrow(read, totalBytes)
+    if (!isWide) {
+      this.#noteNarrow(read, totalBytes)
+      return this.#requestInRun(queue, read, records)
+    }
     for (const { physicalOffset, lengthBytes } of spans) this.#noteWide(physicalOffset, lengthBytes)
     this.#requestAfter(read, before)
   }
@@ -241,8 +250,18 @@ export class SharedWindow {
     region.narrowBytes += share * totalBytes
     region.narrowMs = atMs
     if (last > first) this.#regionAt(last).narrowBytes += (1 - share) * totalBytes
+  }
+
+  #requestInRun(queue: ReadableQueue, { start, end, atMs }: Read, records: QueueRecords): void {
+    const last = regionOf(end) + AHEAD_COUNT
+    if (this.#regions.get(last)?.isRequested === true) return
     // Other queues may still be in the region before this one.
-    if (this.#endsRun(first - 2, atMs)) this.#request(last + 1, last + AHEAD_COUNT)
+    if (!this.#endsRun(regionOf(start) - 2, atMs)) return
+    const { messageCount, nextBeginOffset, maxOffset } = records
+    const aheadCount = (messageCount * ((last + 1 / 2) * REGION_BYTES - end)) / (end - start)
+    const queueOffset = Math.min(nextBeginOffset + Math.floor(aheadCount), maxOffset - 1)
+    const reached = regionOf(this.#locate(queue, queueOffset) ?? Number.POSITIVE_INFINITY)
+    if (reached <= last + 1) this.#request(regionOf(end) + 1, Math.min(reached, last))
   }
 
   /**

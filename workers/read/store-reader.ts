@@ -142,8 +142,12 @@ export class StoreReader {
     this.retryPolicy = new ReadRetryPolicy(logger)
     this.#waiting = new WaitingReads((missing) => this.#load(missing), this.retryPolicy)
     this.#source = localSource(store, this.#loadFiles)
-    if (canMap(store.files))
-      this.#shared = new SharedWindow((offsets, isGuess) => this.#loadRegions(offsets, isGuess))
+    if (canMap(store.files)) {
+      this.#shared = new SharedWindow(
+        (offsets, isGuess) => this.#loadRegions(offsets, isGuess),
+        (queue, queueOffset) => this.#resident.locate(queue, queueOffset),
+      )
+    }
     this.#resident = this.#createResident()
   }
 

@@ -33,21 +33,27 @@ function catchUp({
   const now = vi.spyOn(performance, 'now')
   onTestFinished(() => now.mockRestore())
   const loaded: number[] = []
-  const window = new SharedWindow((offsets, isGuess) => {
-    if (isGuess && offsets.includes(resident * REGION_BYTES)) return undefined
-    if (offsets.includes(hanging * REGION_BYTES)) return new Promise(() => undefined)
-    loaded.push(...offsets.map((offset) => offset / REGION_BYTES))
-    if (offsets[0]! >= declinedFrom * REGION_BYTES) return Promise.resolve([])
-    return Promise.resolve(offsets.filter((offset) => offset !== corrupt * REGION_BYTES))
-  })
+  const window = new SharedWindow(
+    (offsets, isGuess) => {
+      if (isGuess && offsets.includes(resident * REGION_BYTES)) return undefined
+      if (offsets.includes(hanging * REGION_BYTES)) return new Promise(() => undefined)
+      loaded.push(...offsets.map((offset) => offset / REGION_BYTES))
+      if (offsets[0]! >= declinedFrom * REGION_BYTES) return Promise.resolve([])
+      return Promise.resolve(offsets.filter((offset) => offset !== corrupt * REGION_BYTES))
+    },
+    (queue, queueOffset) => offsetOf(queues.indexOf(queue as never), queueOffset),
+  )
   const queues = Array.from({ length: readCount }, () => ({}) as never)
   const stride = queueCount * lengthBytes
+  const offsetOf = (index: number, queueOffset: number) => {
+    const own = index * stepCount * lengthBytes + queueOffset * stride
+    return own + Math.floor(own / burstBytes) * gapBytes
+  }
   for (let start = 0; start < END * REGION_BYTES; start += PULL_COUNT * stride) {
     now.mockReturnValue((start / REGION_BYTES) * regionMs)
     for (const [index, queue] of queues.entries()) {
       const spans = Array.from({ length: PULL_COUNT }, (_, at) => {
-        const own = start + index * stepCount * lengthBytes + at * stride
-        return { physicalOffset: own + Math.floor(own / burstBytes) * gapBytes, lengthBytes }
+        return { physicalOffset: offsetOf(index, start / stride + at), lengthBytes }
       })
       const read = {
         spans,
@@ -75,7 +81,7 @@ it.each([
   ['many queues whose backlogs end', { queueCount: 1024, backlogEnd: END }, 0],
 ])('loads each region once, ahead of %s', (_name, load, aheadCount) => {
   const { loaded } = catchUp(load)
-  expect(loaded[0]).toBeLessThanOrEqual(12)
+  expect(loaded[0]).toBeLessThanOrEqual(8)
   expect(loaded).toEqual(loaded.map((_, index) => loaded[0]! + index))
   expect(loaded.at(-1)).toBe(END + aheadCount)
 })
@@ -92,11 +98,19 @@ it.each([
   ['they want a fifth, in bursts', { queueCount: 1024, burstBytes: 8e6, gapBytes: 32e6 }],
   ['many groups want the same queue', { readCount: 1, groupCount: 8 }],
   ['a few queues come in short bursts', { burstBytes: 6_000_000 }],
-  ['more queues come in longer bursts', { queueCount: 64, burstBytes: 37_000_000 }],
   ['a few queues are read at 60 MB/s', { regionMs: 70 }],
   ['a few queues have large messages', { lengthBytes: 16 * KIB }],
 ])('loads nothing when %s', (_, load) => {
   expect(catchUp(load).loaded).toEqual([])
+})
+
+it('loads no region between the bursts of a few queues, or after their backlog', () => {
+  const burstBytes = 9 * REGION_BYTES
+  const { loaded } = catchUp({ queueCount: 64, burstBytes, backlogEnd: END })
+  const places = loaded.map((number) => (number * REGION_BYTES) % (burstBytes + GAP_BYTES))
+  expect(loaded.length).toBeGreaterThan(END / 3)
+  expect(Math.max(...places)).toBeLessThan(burstBytes)
+  expect(catchUp({ backlogEnd: END }).loaded.at(-1)).toBe(END - 1)
 })
 
 it('does not take the gap between two bursts for the span of many queues', () => {
