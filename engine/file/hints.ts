@@ -171,12 +171,11 @@ const readAheads = new Map<bigint, number>()
 const touched = Buffer.allocUnsafeSlow(KIB)
 
 /**
- * Has the kernel's own read-ahead start on a range, without waiting for it. Unlike
- * {@link announceRead} that uses large folios, which take a third of the CPU time. It may leave
- * parts out, and may read two windows beyond the range.
+ * Like {@link announceRead}, but through the kernel's own read-ahead, whose large folios take a
+ * third of the CPU time. It may read two windows beyond the range.
  * @param fd has read-ahead turned off, before and after
  * @param start the pages before it are in the page cache, or on their way
- * @param windowBytesMax nothing is done on a disk whose read-ahead is set higher
+ * @param windowBytesMax the range is only announced on a disk whose read-ahead is set higher
  */
 export function driveReadAhead(
   fd: number,
@@ -185,12 +184,16 @@ export function driveReadAhead(
   windowBytesMax: number,
 ): void {
   const advice = adviceForWindow(readAheadOf(fstatSync(fd, { bigint: true }).dev), windowBytesMax)
-  if (advice === undefined) return
+  if (advice === undefined) return announceRead(fd, start, lengthBytes)
   libc().fadvise(fd, 0, 0, advice)
   // The kernel marks the first or the last page of a window. A read there starts the next window.
   for (let at = start; at < start + lengthBytes; at += WINDOW_BYTES_MIN) {
     readCachedBytes(fd, touched, 0, 1, at)
     readCachedBytes(fd, touched, 0, 1, at + WINDOW_BYTES_MIN - 1)
+  }
+  // For what it has left out. The kernel accepts a window at once, and finds most pages present.
+  for (let at = start; at < start + lengthBytes; at += WINDOW_BYTES_MIN) {
+    libc().fadvise(fd, at, WINDOW_BYTES_MIN, POSIX_FADV_WILLNEED)
   }
   disableReadAhead(fd)
 }

@@ -52,8 +52,6 @@ const disk: Disk = {
   },
   sweep({ fd, position, lengthBytes, windowBytesMax }) {
     driveReadAhead(fd, position, lengthBytes, windowBytesMax)
-    // This takes a moment where the kernel has already started.
-    announceRead(fd, position, lengthBytes)
   },
   map(ranges) {
     // The newest ends last, so the thread sleeps once.

@@ -11,13 +11,13 @@ import { LoadPool } from '../../../workers/read/load-pool.ts'
 import { isPortableRun } from '../../helpers/portable-run.ts'
 import { temporaryFolder } from '../../helpers/temporary-folder.ts'
 
-const [NORMAL, RANDOM, SEQUENTIAL, DONTNEED] = [0, 1, 2, 4]
+const [NORMAL, RANDOM, SEQUENTIAL, WILLNEED, DONTNEED] = [0, 1, 2, 3, 4]
 
 /** The position, length and kind of each `fadvise`. */
-function recordAdvice(): () => unknown[][] {
+function recordAdvice(): () => number[][] {
   const spy = vi.spyOn(libc(), 'fadvise')
   onTestFinished(() => spy.mockRestore())
-  return () => spy.mock.calls.map((call) => call.slice(1))
+  return () => spy.mock.calls.map((call) => call.slice(1).map(Number))
 }
 
 test.each([
@@ -31,18 +31,29 @@ test.each([
   expect(adviceForWindow(kib * KIB, bytesMax)).toBe(kind)
 })
 
-test.skipIf(isPortableRun)('read-ahead is turned off again after it was driven', () => {
-  using folder = temporaryFolder()
-  const path = join(folder.path, 'log')
-  writeFileSync(path, Buffer.alloc(MIB))
-  const fd = openSync(path, 'r')
-  onTestFinished(() => closeSync(fd))
-  const advice = recordAdvice()
-  // The range ends beyond the file.
-  driveReadAhead(fd, 512 * KIB, MIB, 4 * MIB)
-  const kind = adviceForWindow(readAheadBytesOf(statSync(path, { bigint: true }).dev) ?? 0, 4 * MIB)
-  expect(advice().map(([, , one]) => one)).toEqual(kind === undefined ? [] : [kind, RANDOM])
-})
+test.skipIf(isPortableRun)(
+  'a driven range is also announced, and read-ahead is turned off again',
+  () => {
+    using folder = temporaryFolder()
+    const path = join(folder.path, 'log')
+    writeFileSync(path, Buffer.alloc(MIB))
+    const fd = openSync(path, 'r')
+    onTestFinished(() => closeSync(fd))
+    const advice = recordAdvice()
+    // The range ends beyond the file.
+    driveReadAhead(fd, 512 * KIB, MIB, 4 * MIB)
+    const kind = adviceForWindow(
+      readAheadBytesOf(statSync(path, { bigint: true }).dev) ?? 0,
+      4 * MIB,
+    )
+    const modes = advice().flatMap(([, , one]) => (one === WILLNEED ? [] : [one]))
+    expect(modes).toEqual(kind === undefined ? [] : [kind, RANDOM])
+    // The kernel may ignore the reads that drive it.
+    const announced = advice().filter(([, , one]) => one === WILLNEED)
+    expect(announced[0]![0]).toBe(512 * KIB)
+    expect(announced.at(-1)![0]! + announced.at(-1)![1]!).toBe(512 * KIB + MIB)
+  },
+)
 
 test('a file system without a disk has no read-ahead', () => {
   expect(readAheadBytesOf(statSync('/proc', { bigint: true }).dev)).toBeUndefined()
