@@ -24,6 +24,8 @@ export const TAKEN_MS = 2 * CACHED_MS
 /** A long run has at least the size of the largest usual message. It may skip a few blocks. */
 export const RUN_BYTES_MIN = 4 * MIB
 const HOLE_BYTES_MAX = 4 * BLOCK_BYTES
+/** A fast disk reads all blocks of a run. Without ample bandwidth, so many must be dense. */
+const DENSE_SHARE_MIN = 7 / 8
 const EXPECTED_BYTES_MAX = 128 * MIB
 /** A slow disk guesses only after the end of a run, and so many blocks unless that grows. */
 const GUESSES_MAX = 8
@@ -87,6 +89,7 @@ class Block {
 type Limits = Pick<
   DiskLimits,
   | 'correctionCount'
+  | 'isAmple'
   | 'isFast'
   | 'leastRequestBytes'
   | 'probe'
@@ -116,6 +119,8 @@ interface Run {
 export class DenseBlocks {
   readonly #limits: Limits
   readonly #byPath = new Map<string, Map<number, Block>>()
+  /** Each extent asks for its block several times, and its neighbours for the same one. */
+  #last: { readonly path: string; readonly number: number; readonly block: Block } | undefined
   #runs: Run[] = []
   #count = 0
   #untilMs = 0
@@ -243,6 +248,7 @@ export class DenseBlocks {
   /** Dense blocks that are not taken yet stay: their requests may wait longer on a slow disk. */
   #expire(nowMs: number): void {
     if (this.#count >= BLOCKS_MAX) this.#byPath.clear()
+    this.#last = undefined
     this.#count = 0
     this.#untilMs = nowMs + BLOCK_MS
     for (const [path, blocks] of this.#byPath) {
@@ -263,7 +269,9 @@ export class DenseBlocks {
     return this.#runs.find(({ atMs, denseBytes, end, guessCount, path, start }) => {
       if (denseBytes < RUN_BYTES_MIN || nowMs - atMs >= this.#validMs || path !== file.path)
         return false
-      if (!this.#limits.isFast && (position < end || guessCount >= GUESSES_MAX)) return false
+      const { isAmple, isFast } = this.#limits
+      if (!isFast && (position < end || guessCount >= GUESSES_MAX)) return false
+      if (isFast && !isAmple && denseBytes < (end - start) * DENSE_SHARE_MIN) return false
       return position >= start && position < end + Math.min(denseBytes, EXPECTED_BYTES_MAX)
     })
   }
@@ -289,14 +297,18 @@ export class DenseBlocks {
   }
 
   #blockAt(path: string, position: number, nowMs: number): Block {
+    const number = Math.floor(position / BLOCK_BYTES)
+    const last = this.#last
+    const isLast = last?.number === number && last.path === path
+    if (isLast && nowMs - last.block.takenMs < this.#validMs) return last.block
     let blocks = this.#byPath.get(path)
     if (blocks === undefined) this.#byPath.set(path, (blocks = new Map()))
-    const number = Math.floor(position / BLOCK_BYTES)
     let block = blocks.get(number)
     if (block === undefined || nowMs - block.takenMs >= this.#validMs) {
       blocks.set(number, (block = new Block()))
       this.#count += 1
     }
+    this.#last = { path, number, block }
     return block
   }
 }

@@ -32,6 +32,8 @@ const SLOW_REQUEST_BYTES_MIN = 16 * KIB
 const GUESSED_BYTES_PER_MS = 30_000
 /** Below this, a disk takes long to replace the page cache. */
 const FAST_BYTES_PER_MS = 200_000
+/** With this much, unwanted blocks cost less time than a sweep saves. */
+const AMPLE_BYTES_PER_MS = 500_000
 /** A volume with fewer requests is taken for slow, until a sample tells its bandwidth. */
 const FAST_COUNT_PER_MS = 4
 /** A sample has so much waiting, and either so many requests or so many bytes. */
@@ -104,6 +106,8 @@ export class DiskLimits {
   inFlightBytesMax = IN_FLIGHT_BYTES_MAX
   /** True unless a sample shows otherwise. */
   isFast = true
+  /** The same, for {@link AMPLE_BYTES_PER_MS}. */
+  isAmple = true
   /** The size of a sweep, see `dense-blocks.ts`; 0 for none. */
   sweepBytes = 0
   /** The largest read-ahead of the kernel that a sweep may use. */
@@ -249,6 +253,7 @@ export class DiskLimits {
     const requests = this.#requests.at(nowMs) ?? Number.POSITIVE_INFINITY
     const bytes = this.#bytes.at(nowMs)
     const isSlow = bytes !== undefined && bytes < FAST_BYTES_PER_MS
+    this.isAmple = bytes === undefined || bytes >= AMPLE_BYTES_PER_MS
     this.leastRequestBytes = isSlow ? SLOW_REQUEST_BYTES_MIN : REQUEST_BYTES_MIN
     this.requestBytes = clamp(this.#worthBytesAt(nowMs), this.leastRequestBytes, REQUEST_BYTES_MAX)
     // An unknown disk begins with the requests of one sample.

@@ -200,13 +200,18 @@ export class LoadPipeline {
     this.#unannounced = []
   }
 
-  /** It ends with a load, whose report must not wait for the requests of others. */
+  /**
+   * It ends with a load, whose report must not wait for the requests of others. In a sweep, most
+   * extents have no request, and any number of those may follow.
+   */
   #takeBatch(): Request[] {
+    const isSweeping = this.#limits.sweepBytes > 0
     let [count, bytes] = [0, 0]
-    for (const { job, index, lengthBytes } of this.#inFlight) {
+    for (const { job, index, lengthBytes, askedBytes } of this.#inFlight) {
+      if (count >= BATCH_COUNT && (askedBytes > 0 || !isSweeping)) break
       count += 1
       bytes += lengthBytes
-      if (count === BATCH_COUNT || bytes >= BATCH_BYTES || index === job.extents.length - 1) break
+      if (bytes >= BATCH_BYTES || index === job.extents.length - 1) break
     }
     return this.#inFlight.splice(0, count)
   }

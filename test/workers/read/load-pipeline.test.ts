@@ -102,6 +102,24 @@ it('reads blocks whole for many queues, but not for many groups of one queue', (
   expect([blockCount(5 * KIB), blockCount(0)]).toEqual([8, 0])
 })
 
+it('maps the records of a sweep in few steps', () => {
+  const loads = [0, 1, 2, 3].map((queue) => spread(400, 40 * KIB, queue * 10 * KIB))
+  expect(run(loads).waits).toBeLessThan((4 * 400) / 20)
+})
+
+it.each([
+  { bytesPerMs: 250_000, step: 1, isSwept: true },
+  { bytesPerMs: 250_000, step: 2, isSwept: false },
+  { bytesPerMs: 1_000_000, step: 2, isSwept: true },
+])('reads the blocks between dense ones only with ample bandwidth: %o', (row) => {
+  const limits = new DiskLimits()
+  limits.note([{ askedBytes: 100 * row.bytesPerMs, holeCount: 0 }], 100, 1)
+  const blocks = new DenseBlocks(limits)
+  const inBlock = (number: number) => extentsOf([spread(20, 20 * KIB, number * BLOCK_BYTES)])
+  for (let count = 0; count < 16; count += 1) blocks.add(inBlock(count * row.step), 1)
+  expect(blocks.sweep(inBlock(0)[0]!, 1) !== undefined).toBe(row.isSwept)
+})
+
 it('fails only the loads with a bad sector or a missing file', () => {
   const loads = [spread(9, MIB), spread(9, MIB, 0, 'gone'), spread(9, MIB, 100 * KIB), spread(0, 0)]
   const reports = run(loads, 3 * MIB).reports.sort((left, right) => left.id - right.id)
