@@ -7,10 +7,9 @@
  *
  * A window opens when a read misses a record, with only the records of that read. It moves ahead
  * once a second read continues the first. Its loads grow whenever the reader has to wait for one,
- * or uses one up in a moment. They shrink when they end long before it needs them. So a slow
- * consumer causes an even trickle of requests, and no bursts that delay live messages. Readers have
- * no identity: whoever wants a record of a window uses it. A window only saves time, and may be
- * dropped at any moment.
+ * and shrink when they end long before it needs them. So a slow consumer causes an even trickle of
+ * requests, and no bursts that delay live messages. Readers have no identity: whoever wants a
+ * record of a window uses it. A window only saves time, and may be dropped at any moment.
  */
 import { usableMemory } from '../base/host.ts'
 import { performance } from '../base/real-timers.ts'
@@ -28,8 +27,6 @@ const LOAD_BYTES_MAX = MIB
 const GROWTH = 4
 /** A load is half as large as the one before, if that has ended at least this long ago. */
 const EARLY_MS = 5
-/** It is twice as large if that has begun less than this ago: each costs two thread wake-ups. */
-const QUICK_MS = EARLY_MS / 2
 /** The one in use, and two that keep the disk busy. */
 const WINDOW_LOADS_MAX = 3
 const QUEUE_WINDOWS_MAX = 64
@@ -98,8 +95,7 @@ export interface ReadWindow {
   aheadBytes: number
   /** Enough for one read. */
   readonly aheadBytesMin: number
-  /** When a load has last begun, and ended. */
-  beganMs: number
+  /** When a load has last ended. */
   loadedMs: number
   usedMs: number
 }
@@ -161,7 +157,6 @@ export class ReadWindows {
       endOffset,
       aheadBytes,
       aheadBytesMin: aheadBytes,
-      beganMs: 0,
       loadedMs: 0,
       usedMs: performance.now(),
     }
@@ -176,7 +171,7 @@ export class ReadWindows {
     // Not those that this read has passed: a read that waits is repeated.
     this.#dropBefore(window, queueOffset)
     if (pending !== undefined) resize(window, GROWTH)
-    else if (loads.length < WINDOW_LOADS_MAX) resize(window, factorOf(window))
+    else if (loads.length < WINDOW_LOADS_MAX) resize(window, isEarly(window) ? 1 / 2 : 1)
     while (loads.length < WINDOW_LOADS_MAX) {
       const roomBytes = (WINDOWS_BYTES_MAX - this.#usedBytes) * ROOM_SHARE
       const bytesMax = Math.min(window.aheadBytes, roomBytes)
@@ -204,7 +199,6 @@ export class ReadWindows {
     const pending = done.then(end, () => this.#close(window))
     const load: Load = { list, window, pending, residentUntilMs: 0 }
     window.loads.push(load)
-    window.beganMs = window.usedMs
     this.#usedBytes += list.costBytes
     return done
   }
@@ -236,11 +230,8 @@ function isLoading({ loads }: ReadWindow): boolean {
   return loads.some(({ pending }) => pending !== undefined)
 }
 
-/** For the next load of a reader that has not waited. */
-function factorOf(window: ReadWindow): number {
-  const { beganMs, loadedMs, usedMs } = window
-  if (usedMs - beganMs < QUICK_MS) return 2
-  return usedMs - loadedMs >= EARLY_MS && !isLoading(window) ? 1 / 2 : 1
+function isEarly(window: ReadWindow): boolean {
+  return window.usedMs - window.loadedMs >= EARLY_MS && !isLoading(window)
 }
 
 function resize(window: ReadWindow, factor: number): void {

@@ -185,15 +185,6 @@ it.each([
   expect(backlog.segmentAt(0).references).toBe(0)
 })
 
-it('enlarges the loads of a fast reader that never has to wait', async () => {
-  const backlog = new Backlog()
-  for (let offset = 0; offset < COUNT; await backlog.reader.settled()) {
-    offset = await backlog.pull(offset, [], 8)
-  }
-  expect(backlog.loads.flat()).toEqual(ALL)
-  expect(backlog.loads.length).toBeLessThan(16)
-})
-
 it('returns to small loads when a fast reader has become slow', async () => {
   const backlog = new Backlog()
   let offset = 0
