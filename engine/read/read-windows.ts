@@ -113,7 +113,7 @@ export class ReadWindows {
     this.#load = load
   }
 
-  /** The load with a record, preferably one that has ended. */
+  /** The load with a record: one that is still trusted, or else one that has ended. */
   find(queue: ReadableQueue, physicalOffset: number, nowMs: number): Load | undefined {
     if (this.#byQueue.size === 0) return undefined
     if (nowMs >= this.#sweepMs) this.#sweep(nowMs)
@@ -121,8 +121,8 @@ export class ReadWindows {
     for (const { loads } of this.#byQueue.get(queue) ?? []) {
       for (const load of loads) {
         if (!load.list.has(physicalOffset)) continue
-        if (load.pending === undefined) return load
-        found = load
+        if (nowMs < load.residentUntilMs) return load
+        if (found === undefined || found.pending !== undefined) found = load
       }
     }
     return found

@@ -8,6 +8,7 @@ import { KIB, MIB, PAGE_BYTES } from '../../../engine/base/units.ts'
 import { createRecordView, readRecord } from '../../../engine/format/record-decoder.ts'
 import { type MessageFilter, TagsFilter } from '../../../engine/read/message-filter.ts'
 import {
+  RESIDENT_MS,
   ReadWindows,
   RecordList,
   WINDOW_IDLE_MS,
@@ -339,6 +340,19 @@ it('finds the start of a cold queue after a deletion, without a blocking read', 
   const first = offsets.findIndex((offset) => offset >= SEGMENT_BYTES)
   expect(await reader.readMinOffset('T', 0)).toBe(first)
   expect([reader.recentMinOffsetSync('T', 0), disk.blockingCount]).toEqual([first, 0])
+})
+
+it('prefers its own load of a record to the expired one of an earlier reader', async () => {
+  using now = vi.spyOn(performance, 'now').mockReturnValue(0)
+  const windows = new ReadWindows(async () => true)
+  const queue = {} as never
+  const lists = [0, RESIDENT_MS].map((atMs) => ({ atMs, list: new RecordList(true) }))
+  for (const { atMs, list } of lists) {
+    now.mockReturnValue(atMs)
+    list.add(0, KIB)
+    await windows.open(queue, list, { startOffset: 0, reachCount: 32 })
+  }
+  expect(windows.find(queue, 0, RESIDENT_MS)?.list).toBe(lists[1]!.list)
 })
 
 it('bounds what is read ahead of many readers, and frees it when they are gone', async () => {
