@@ -8,7 +8,8 @@
  * A block is dense when its requests would cost as much as one for all of it. Readers reach a block
  * one after the other, so the first ones would still get small requests. Therefore a long run of
  * dense blocks is expected to continue for its own length. A fast disk sweeps it: it reads the
- * blocks in the order of the log, several at a time, whoever asks for them.
+ * blocks in the order of the log, several at a time, whoever asks for them. In a very long run, it
+ * keeps a lead over the requests, so that the disk also works while records are verified.
  */
 import { alignDown, KIB, MIB, PAGE_BYTES } from '../../engine/base/units.ts'
 import { USUAL_WINDOW_BYTES } from '../../engine/file/hints.ts'
@@ -29,7 +30,7 @@ const DENSE_SHARE_MIN = 7 / 8
 const EXPECTED_BYTES_MAX = 128 * MIB
 /** A slow disk guesses only after the end of a run, and so many blocks unless that grows. */
 const GUESSES_MAX = 8
-/** Two windows of the kernel may be read in vain at the end of a run, so large ones need more. */
+/** The lead and two windows of the kernel are read in vain at a run's end, so each needs more. */
 const RUN_WINDOWS_MIN = 8
 const RUNS_MAX = 16
 const PAGES_PER_WORD = 16
@@ -45,6 +46,8 @@ class Block {
   /** When the last of those was made. */
   holeMs = 0
   isDense = false
+  /** Whether the lead from here was looked at. */
+  hasLed = false
   /** Infinite until it is taken. */
   takenMs = Number.POSITIVE_INFINITY
   #servedMs = Number.NaN
@@ -55,7 +58,7 @@ class Block {
     this.#servedMs = this.takenMs
     this.pages.fill(0)
     this.requestCount = this.lengthBytes = this.holeCount = 0
-    this.isDense = false
+    this.isDense = this.hasLed = false
   }
 
   /** Groups that read the same records count once. */
@@ -91,6 +94,7 @@ type Limits = Pick<
   | 'correctionCount'
   | 'isAmple'
   | 'isFast'
+  | 'leadBytes'
   | 'leastRequestBytes'
   | 'probe'
   | 'requestBytes'
@@ -221,13 +225,25 @@ export class DenseBlocks {
     for (; position > 0 && !isTaken(position - BLOCK_BYTES); position -= BLOCK_BYTES) {
       if (own - position >= HOLE_BYTES_MAX) return undefined
     }
-    let end = position
-    for (; end < own + sweepBytes && !isTaken(end); end += BLOCK_BYTES) {
-      this.#blockAt(path, end, nowMs).takenMs = nowMs
+    return this.#takeSweep(run, position, own + sweepBytes, nowMs)
+  }
+
+  /** For an extent whose block is taken: the next sweep, if that is due within the lead. */
+  lead(extent: Extent, nowMs: number): Sweep | undefined {
+    const { leadBytes, sweepBytes } = this.#limits
+    const block = this.#blockAt(extent.file.path, extent.position, nowMs)
+    if (block.hasLed || leadBytes === 0) return undefined
+    block.hasLed = true
+    const run = this.#runOf(extent, nowMs)
+    if (run === undefined) return undefined
+    const own = alignDown(extent.position, BLOCK_BYTES)
+    const end = own + Math.min(leadBytes, run.denseBytes / RUN_WINDOWS_MIN - sweepBytes)
+    for (let at = own + BLOCK_BYTES; at <= end; at += BLOCK_BYTES) {
+      if (this.#blockAt(run.path, at, nowMs).takenMs > nowMs) {
+        return this.#takeSweep(run, at, at + sweepBytes, nowMs)
+      }
     }
-    const earnedBytes = Math.max(run.denseBytes / RUN_WINDOWS_MIN, USUAL_WINDOW_BYTES)
-    const windowBytesMax = Math.min(earnedBytes, this.#limits.windowBytesMax)
-    return { position, lengthBytes: end - position, windowBytesMax }
+    return undefined
   }
 
   /** Whether an extent lies within blocks that were just taken, and so needs no request. */
@@ -238,6 +254,19 @@ export class DenseBlocks {
       last < alignDown(position, BLOCK_BYTES) + BLOCK_BYTES ||
       this.#blockAt(path, last, nowMs).takenMs <= nowMs
     )
+  }
+
+  /** It ends early at a block that is taken. */
+  #takeSweep(run: Run, position: number, endMax: number, nowMs: number): Sweep {
+    let end = position
+    for (; end < endMax; end += BLOCK_BYTES) {
+      const block = this.#blockAt(run.path, end, nowMs)
+      if (block.takenMs <= nowMs) break
+      block.takenMs = nowMs
+    }
+    const earnedBytes = Math.max(run.denseBytes / RUN_WINDOWS_MIN, USUAL_WINDOW_BYTES)
+    const windowBytesMax = Math.min(earnedBytes, this.#limits.windowBytesMax)
+    return { position, lengthBytes: end - position, windowBytesMax }
   }
 
   /** A slow disk takes longer to replace the page cache. */

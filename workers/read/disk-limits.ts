@@ -21,8 +21,10 @@ const FLUSH_WAIT_MS = 2
 /** A disk that reads more in this time gets up to that many bytes, or it would be idle. */
 const DEEP_MS = 8
 const DEEP_BYTES_MAX = 4 * MIB
-/** How far from a wanted range the loader may read: a sweep, and two windows of the kernel. */
-export const REACH_BYTES = DEEP_BYTES_MAX / 2 + 2 * DEEP_BYTES_MAX
+/** With ample bandwidth, sweeps also begin that far ahead of the requests, up to this. */
+const LEAD_BYTES_MAX = 8 * MIB
+/** How far from a wanted range the loader may read: lead, sweep, and two windows of the kernel. */
+export const REACH_BYTES = LEAD_BYTES_MAX + DEEP_BYTES_MAX / 2 + 2 * DEEP_BYTES_MAX
 /** The CPU time of a request is worth the first number, and volumes split larger ones. */
 const REQUEST_BYTES_MIN = 32 * KIB
 const REQUEST_BYTES_MAX = 256 * KIB
@@ -110,6 +112,8 @@ export class DiskLimits {
   isAmple = true
   /** The size of a sweep, see `dense-blocks.ts`; 0 for none. */
   sweepBytes = 0
+  /** How far ahead of the requests a sweep may begin. */
+  leadBytes = 0
   /** The largest read-ahead of the kernel that a sweep may use. */
   windowBytesMax = USUAL_WINDOW_BYTES
   /** Set by its owner. */
@@ -225,7 +229,7 @@ export class DiskLimits {
   /** A sweep reads bytes that nobody may want, in large units. So none follows a failure. */
   noteFailure(): void {
     this.#hasFailed = true
-    this.sweepBytes = 0
+    this.sweepBytes = this.leadBytes = 0
   }
 
   /**
@@ -268,6 +272,7 @@ export class DiskLimits {
     this.isFast = bytes === undefined ? requests >= FAST_COUNT_PER_MS : !isSlow
     const maySweep = this.hasBandwidthToSpare && !this.#hasFailed && this.flushes === undefined
     this.sweepBytes = maySweep ? this.inFlightBytesMax / 2 : 0
+    this.leadBytes = maySweep && this.isAmple ? Math.min(deepBytes, LEAD_BYTES_MAX) : 0
   }
 }
 

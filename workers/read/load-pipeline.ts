@@ -259,7 +259,8 @@ export class LoadPipeline {
   #ask(fd: number, extent: Extent, isProbe: boolean, nowMs: number): number {
     if (this.#dense.takeAlone(extent, isProbe, nowMs)) return this.#askForExtent(fd, extent)
     this.#checkOldBlock(fd, extent, nowMs)
-    if (this.#dense.covers(extent, nowMs)) return 0
+    if (this.#dense.covers(extent, nowMs))
+      return this.#sweep(fd, extent, this.#dense.lead(extent, nowMs))
     const takenBytes = this.#askForBlocks(fd, extent, nowMs)
     if (takenBytes === 0) return this.#askForExtent(fd, extent)
     if (!this.#dense.covers(extent, nowMs)) this.#askForExtent(fd, extent)
@@ -283,17 +284,20 @@ export class LoadPipeline {
 
   /** @returns the size of the whole blocks that are read for an extent */
   #askForBlocks(fd: number, extent: Extent, nowMs: number): number {
-    const { mapped } = extent.file
-    const swept = this.#dense.sweep(extent, nowMs)
-    if (swept !== undefined) {
-      this.#announce()
-      this.#disk.sweep({ fd, mapped, ...swept })
-      return swept.lengthBytes
-    }
+    const sweptBytes = this.#sweep(fd, extent, this.#dense.sweep(extent, nowMs))
+    if (sweptBytes > 0) return sweptBytes
     const position = this.#dense.take(extent, nowMs)
     if (position === undefined) return 0
-    this.#unannounced.push({ fd, mapped, position, lengthBytes: BLOCK_BYTES })
+    this.#unannounced.push({ fd, mapped: extent.file.mapped, position, lengthBytes: BLOCK_BYTES })
     return BLOCK_BYTES
+  }
+
+  /** @returns its size */
+  #sweep(fd: number, { file }: Extent, sweep: Sweep | undefined): number {
+    if (sweep === undefined) return 0
+    this.#announce()
+    this.#disk.sweep({ fd, mapped: file.mapped, ...sweep })
+    return sweep.lengthBytes
   }
 
   #complete(request: Request, isMapped: boolean): void {

@@ -120,6 +120,28 @@ it.each([
   expect(blocks.sweep(inBlock(0)[0]!, 1) !== undefined).toBe(row.isSwept)
 })
 
+it.each([
+  { runMib: 128, bytesPerMs: 2_000_000, leadMib: 10 },
+  { runMib: 32, bytesPerMs: 2_000_000, leadMib: 4 },
+  { runMib: 8, bytesPerMs: 2_000_000, leadMib: 0 },
+  { runMib: 128, bytesPerMs: 250_000, leadMib: 0 },
+  { runMib: 128, bytesPerMs: 2_000_000, leadMib: 0, flushes: 'occasional' as const },
+])('sweeps ahead of the requests only in a long run on a very fast disk: %o', (row) => {
+  const limits = new DiskLimits()
+  limits.flushes = row.flushes
+  limits.note([{ askedBytes: 100 * row.bytesPerMs, holeCount: 0 }], 100, 1)
+  const blocks = new DenseBlocks(limits)
+  let [position, leadBytes] = [0, 0]
+  for (; position < row.runMib * MIB; position += BLOCK_BYTES) {
+    const extents = extentsOf([spread(20, 20 * KIB, position)])
+    blocks.add(extents, 1)
+    if (!blocks.covers(extents[0]!, 1)) blocks.take(extents[0]!, 1)
+    const sweep = blocks.lead(extents[1]!, 1)
+    if (sweep !== undefined) leadBytes = sweep.position + sweep.lengthBytes - position
+  }
+  expect(Math.ceil(leadBytes / MIB)).toBe(row.leadMib)
+})
+
 it('fails only the loads with a bad sector or a missing file', () => {
   const loads = [spread(9, MIB), spread(9, MIB, 0, 'gone'), spread(9, MIB, 100 * KIB), spread(0, 0)]
   const reports = run(loads, 3 * MIB).reports.sort((left, right) => left.id - right.id)
