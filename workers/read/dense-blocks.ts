@@ -232,7 +232,8 @@ export class DenseBlocks {
   lead(extent: Extent, nowMs: number): Sweep | undefined {
     const { leadBytes, sweepBytes } = this.#limits
     const block = this.#blockAt(extent.file.path, extent.position, nowMs)
-    if (block.hasLed || leadBytes === 0) return undefined
+    // Regions are ahead of their readers already, and know where a backlog ends.
+    if (block.hasLed || leadBytes === 0 || extent.file.checks === 'regions') return undefined
     block.hasLed = true
     const run = this.#runOf(extent, nowMs)
     if (run === undefined) return undefined

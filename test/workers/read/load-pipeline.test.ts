@@ -126,6 +126,7 @@ it.each([
   { runMib: 8, bytesPerMs: 2_000_000, leadMib: 0 },
   { runMib: 128, bytesPerMs: 250_000, leadMib: 0 },
   { runMib: 128, bytesPerMs: 2_000_000, leadMib: 0, flushes: 'occasional' as const },
+  { runMib: 128, bytesPerMs: 2_000_000, leadMib: 0, checks: 'regions' as const },
 ])('sweeps ahead of the requests only in a long run on a very fast disk: %o', (row) => {
   const limits = new DiskLimits()
   limits.flushes = row.flushes
@@ -133,7 +134,7 @@ it.each([
   const blocks = new DenseBlocks(limits)
   let [position, leadBytes] = [0, 0]
   for (; position < row.runMib * MIB; position += BLOCK_BYTES) {
-    const extents = extentsOf([spread(20, 20 * KIB, position)])
+    const extents = extentsOf([{ ...spread(20, 20 * KIB, position), checks: row.checks }])
     blocks.add(extents, 1)
     if (!blocks.covers(extents[0]!, 1)) blocks.take(extents[0]!, 1)
     const sweep = blocks.lead(extents[1]!, 1)
