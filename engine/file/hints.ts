@@ -201,7 +201,8 @@ export function driveReadAhead(
 /** @returns undefined where no advice gives the kernel's window a usable size */
 export function adviceForWindow(aheadBytes: number, windowBytesMax: number): number | undefined {
   if (2 * aheadBytes < WINDOW_BYTES_MIN || aheadBytes > windowBytesMax) return undefined
-  return 2 * aheadBytes <= USUAL_WINDOW_BYTES ? POSIX_FADV_SEQUENTIAL : POSIX_FADV_NORMAL
+  if (2 * aheadBytes > USUAL_WINDOW_BYTES) return POSIX_FADV_NORMAL
+  return 2 * aheadBytes <= windowBytesMax ? POSIX_FADV_SEQUENTIAL : undefined
 }
 
 function readAheadOf(dev: bigint): number {

@@ -34,6 +34,10 @@ export class MappedLog implements ResidentLog {
     return this.#log.segments.startOffset
   }
 
+  get writtenOffset(): number {
+    return this.#log.writtenOffset
+  }
+
   get trustedOffset(): number {
     return Math.max(this.#diskOffset, this.#log.writtenOffset - RECENT_BYTES)
   }

@@ -15,7 +15,7 @@ import { alignDown, KIB, MIB, PAGE_BYTES } from '../../engine/base/units.ts'
 import { USUAL_WINDOW_BYTES } from '../../engine/file/hints.ts'
 import { CACHED_MS } from '../../engine/read/resident-blocks.ts'
 import type { DiskLimits } from './disk-limits.ts'
-import type { Extent } from './load-plan.ts'
+import type { Extent, FileRanges } from './load-plan.ts'
 
 export const BLOCK_BYTES = 512 * KIB
 const BLOCKS_MAX = 16_384
@@ -225,7 +225,7 @@ export class DenseBlocks {
     for (; position > 0 && !isTaken(position - BLOCK_BYTES); position -= BLOCK_BYTES) {
       if (own - position >= HOLE_BYTES_MAX) return undefined
     }
-    return this.#takeSweep(run, position, own + sweepBytes, nowMs)
+    return this.#takeSweep(extent.file, run, position, own + sweepBytes, nowMs)
   }
 
   /** For an extent whose block is taken: the next sweep, if that is due within the lead. */
@@ -241,7 +241,7 @@ export class DenseBlocks {
     const end = own + Math.min(leadBytes, run.denseBytes / RUN_WINDOWS_MIN - sweepBytes)
     for (let at = own + BLOCK_BYTES; at <= end; at += BLOCK_BYTES) {
       if (this.#blockAt(run.path, at, nowMs).takenMs > nowMs) {
-        return this.#takeSweep(run, at, at + sweepBytes, nowMs)
+        return this.#takeSweep(extent.file, run, at, at + sweepBytes, nowMs)
       }
     }
     return undefined
@@ -257,16 +257,24 @@ export class DenseBlocks {
     )
   }
 
-  /** It ends early at a block that is taken. */
-  #takeSweep(run: Run, position: number, endMax: number, nowMs: number): Sweep {
+  /** It ends early at a block that is taken. Nothing is read after the log's last block. */
+  #takeSweep(
+    { writtenBytes = Number.POSITIVE_INFINITY }: FileRanges,
+    run: Run,
+    position: number,
+    endMax: number,
+    nowMs: number,
+  ): Sweep | undefined {
+    if (position >= writtenBytes) return undefined
     let end = position
-    for (; end < endMax; end += BLOCK_BYTES) {
+    for (; end < Math.min(endMax, writtenBytes); end += BLOCK_BYTES) {
       const block = this.#blockAt(run.path, end, nowMs)
       if (block.takenMs <= nowMs) break
       block.takenMs = nowMs
     }
     const earnedBytes = Math.max(run.denseBytes / RUN_WINDOWS_MIN, USUAL_WINDOW_BYTES)
-    const windowBytesMax = Math.min(earnedBytes, this.#limits.windowBytesMax)
+    const roomBytes = Math.max(writtenBytes - end, 0) / 2
+    const windowBytesMax = Math.min(earnedBytes, roomBytes, this.#limits.windowBytesMax)
     return { position, lengthBytes: end - position, windowBytesMax }
   }
 

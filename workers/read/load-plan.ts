@@ -24,6 +24,8 @@ export interface FileRanges {
   readonly mapped?: Buffer | undefined
   /** @default nothing is verified */
   readonly checks?: Checks | undefined
+  /** The rest is preallocated, and would only be filled with zeros. @default all of the file */
+  readonly writtenBytes?: number | undefined
 }
 
 /** One request to the disk. */

@@ -104,9 +104,9 @@ function add(request: LoadRequest): void {
 
 /** A buffer arrives as a plain array of bytes. */
 function withBuffer(file: FileRanges): FileRanges {
-  const { path, ranges, mapped: view, checks } = file
+  const { path, ranges, mapped: view, checks, writtenBytes } = file
   const mapped = view && Buffer.from(view.buffer, view.byteOffset, view.length)
-  return { path, ranges, mapped, checks }
+  return { path, ranges, mapped, checks, writtenBytes }
 }
 
 function work(request: LoadRequest, words: Int32Array): void {

@@ -131,7 +131,8 @@ export class MappedSource implements SegmentSource {
           region.retain()
           retained.push(region)
           const mapped = isSharedArrayBuffer(region.bytes.buffer) ? region.bytes : undefined
-          files.push({ path, ranges: [], mapped, checks })
+          const writtenBytes = this.#log.writtenOffset - segment.startOffset
+          files.push({ path, ranges: [], mapped, checks, writtenBytes })
         }
         files[files.length - 1]!.ranges.push(offset - segment.startOffset, ranges[index + 1]!)
       }

@@ -24,6 +24,7 @@ test.each([
   [64, MIB, undefined],
   [128, MIB, SEQUENTIAL],
   [512, 4 * MIB, SEQUENTIAL],
+  [512, 768 * KIB, undefined],
   [2560, MIB, undefined],
   [2560, 4 * MIB, NORMAL],
   [8192, 4 * MIB, undefined],

@@ -1,12 +1,13 @@
 /** Queues that want all of the log: the loader verifies it by position, and misses no flaw. */
 import { setImmediate as nextTick } from 'node:timers/promises'
-import { expect, it, onTestFinished } from 'vitest'
+import { expect, it, onTestFinished, vi } from 'vitest'
 import { assert } from '../../../engine/base/assert.ts'
 import { StoreError } from '../../../engine/base/errors.ts'
 import { silentLogger } from '../../../engine/base/logger.ts'
 import { KIB, MIB } from '../../../engine/base/units.ts'
 import { MAGIC_AT, RECORD_SIZE_AT } from '../../../engine/format/record-format.ts'
 import { MARGIN_BYTES } from '../../../engine/read/record-check.ts'
+import { ResidentReader } from '../../../engine/read/resident-reader.ts'
 import type { FileRanges } from '../../../workers/read/load-plan.ts'
 import { StoreReader } from '../../../workers/read/store-reader.ts'
 import { coldDisk } from '../../helpers/cold-disk.ts'
@@ -40,6 +41,7 @@ async function catchUp(badOffset?: number) {
   const disk = coldDisk(stepped, badOffset)
   const seen = { failed: [] as number[], count: 0, verifiedCount: 0, listedEnd: 0 }
   const load = async ([file]: readonly FileRanges[]) => {
+    expect(file!.writtenBytes).toBe(stepped.store.log.writtenOffset)
     const report = disk.load(file!)
     if (file!.checks === 'records') seen.listedEnd = file!.ranges.at(-2)!
     else if (report.isVerified) seen.verifiedCount += file!.ranges.length / 2
@@ -87,6 +89,15 @@ it.each([
   flip()
   onTestFinished(flip)
   expect(await catchUp()).toMatchObject({ failed: [recordAt(offset)], count: offsets.length - 1 })
+})
+
+it('asks no queue file how far a backlog in the tier reaches', () => {
+  const { parts } = stepped.store.reader
+  const source = Object.create(parts.source, { history: { value: { minOffsetOf: () => 0 } } })
+  const reader = new ResidentReader({ ...parts, source })
+  const queue = stepped.store.readableQueue('T', 0)
+  using _ = vi.spyOn(queue, 'minQueueOffset').mockReturnValue(100)
+  expect([99, 100].map((offset) => reader.locate(queue, offset))).toEqual([undefined, offsets[200]])
 })
 
 it('serves a region up to the reads that meet its bad sector', async () => {

@@ -102,6 +102,20 @@ it('reads blocks whole for many queues, but not for many groups of one queue', (
   expect([blockCount(5 * KIB), blockCount(0)]).toEqual([8, 0])
 })
 
+it('lets neither a sweep nor the kernel read beyond the log', () => {
+  const writtenBytes = 16 * MIB
+  const extents = extentsOf([{ ...spread(800, 20 * KIB), writtenBytes }])
+  const limits = new DiskLimits()
+  limits.update(1)
+  const blocks = new DenseBlocks(limits)
+  blocks.add(extents, 1)
+  blocks.take(extents[0]!, 1)
+  const sweeps = extents.flatMap((extent) => blocks.sweep(extent, 1) ?? [])
+  const reaches = sweeps.map((one) => one.position + one.lengthBytes + 2 * one.windowBytesMax)
+  expect(Math.max(...reaches)).toBe(writtenBytes)
+  expect(sweeps[0]!.windowBytesMax).toBe(MIB)
+})
+
 it('maps the records of a sweep in few steps', () => {
   const loads = [0, 1, 2, 3].map((queue) => spread(400, 40 * KIB, queue * 10 * KIB))
   expect(run(loads).waits).toBeLessThan((4 * 400) / 20)
@@ -141,6 +155,20 @@ it.each([
     if (sweep !== undefined) leadBytes = sweep.position + sweep.lengthBytes - position
   }
   expect(Math.ceil(leadBytes / MIB)).toBe(row.leadMib)
+})
+
+it.each([
+  { writtenBytes: undefined, isBeyond: true },
+  { writtenBytes: 128 * MIB, isBeyond: false },
+])('asks the disk for the lead, as far as the log is written: %o', ({ writtenBytes, isBeyond }) => {
+  using update = vi.spyOn(DiskLimits.prototype, 'update')
+  update.mockImplementation(function (this: DiskLimits) {
+    this.sweepBytes = MIB
+    this.leadBytes = 8 * MIB
+  })
+  const { announced, bytesAheadMax } = run([{ path: 'log', ranges: [0, 128 * MIB], writtenBytes }])
+  expect(bytesAheadMax).toBeGreaterThan(8 * MIB)
+  expect(sumOf(announced) > 128 * MIB).toBe(isBeyond)
 })
 
 it('fails only the loads with a bad sector or a missing file', () => {
@@ -185,6 +213,14 @@ it('requests nothing within a block that was just taken, and takes it again late
     expect([blocks.take(first, nowMs), blocks.take(second, nowMs)]).toEqual([0, undefined])
     expect([blocks.covers(second, nowMs), blocks.covers(across!, nowMs)]).toEqual([true, false])
   }
+})
+
+it('forgets a taken block also if no other one was asked for', () => {
+  const blocks = new DenseBlocks(new DiskLimits())
+  const extents = extentsOf([spread(25, 20 * KIB)])
+  blocks.add(extents, 0)
+  blocks.take(extents[0]!, 0)
+  expect([0, TAKEN_MS].map((nowMs) => blocks.covers(extents[1]!, nowMs))).toEqual([true, false])
 })
 
 it('keeps its verdicts when a volume is about as it was guessed', () => {
