@@ -27,12 +27,14 @@ import {
   LoadWord,
 } from './load-pipeline.ts'
 import { EXTENT_BYTES_MAX, type FileRanges } from './load-plan.ts'
+import { PageSupply } from './page-supply.ts'
 import { VolumePipelines } from './volume-pipelines.ts'
 
 const port = parentPort!
 const files = nodeFileSystem()
 const scratch = Buffer.allocUnsafeSlow(EXTENT_BYTES_MAX)
 const together = MappedRanges.create()
+const supply = new PageSupply()
 
 const disk: Disk = {
   open(path) {
@@ -51,12 +53,15 @@ const disk: Disk = {
     for (const { fd, position, lengthBytes } of ranges) announceRead(fd, position, lengthBytes)
   },
   sweep({ fd, position, lengthBytes, windowBytesMax }) {
-    driveReadAhead(fd, position, lengthBytes, windowBytesMax)
+    supply.withDescriptor(fd, (own) => driveReadAhead(own, position, lengthBytes, windowBytesMax))
   },
   map(ranges) {
     // The newest ends last, so the thread sleeps once.
     const reversed = ranges.toReversed()
-    return listed(reversed)?.populate() ?? reversed.every(populate)
+    const areMapped = listed(reversed)?.populate() ?? reversed.every(populate)
+    const { mapped, position } = reversed[0]!
+    if (areMapped) supply.probe(mapped!, position)
+    return areMapped
   },
   read(range) {
     const { fd, position, lengthBytes } = range
