@@ -59,7 +59,7 @@ const disk: Disk = {
     // The newest ends last, so the thread sleeps once.
     const reversed = ranges.toReversed()
     const areMapped = listed(reversed)?.populate() ?? reversed.every(populate)
-    const { mapped, position } = reversed[0]!
+    const { mapped, position } = ranges[0]!
     if (areMapped) supply.probe(mapped!, position)
     return areMapped
   },

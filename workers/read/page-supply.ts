@@ -12,7 +12,7 @@ const TRAP_MS = 0.005
 /** So many traps must outweigh the quick accesses, since an interrupt looks the same. */
 const TRAP_COUNT_MIN = 8
 const QUICK_WEIGHT = 1 / 4
-/** Small folios hide the traps, so only large ones can show that they have ended. */
+/** Small folios hide most traps, so large ones are tried again after this time. */
 export const SMALL_MS = 60_000
 /** Without a use of its byte, the compiler would drop the read. */
 const accessed = new Uint8Array(1)
@@ -20,9 +20,12 @@ const accessed = new Uint8Array(1)
 export class PageSupply {
   #trapCount = 0
   #smallUntilMs = 0
+  #hasSwept = false
 
-  /** Times the first access to a page that was just mapped. */
+  /** Times the first access to a page that was just mapped, once after each sweep. */
   probe(mapped: Uint8Array, position: number): void {
+    if (!this.#hasSwept) return
+    this.#hasSwept = false
     const startMs = performance.now()
     accessed[0] = mapped[position]!
     const endMs = performance.now()
@@ -38,6 +41,7 @@ export class PageSupply {
    * with each window of a descriptor.
    */
   withDescriptor(fd: number, sweep: (fd: number) => void): void {
+    this.#hasSwept = true
     const own = performance.now() < this.#smallUntilMs ? reopen(fd) : undefined
     try {
       sweep(own ?? fd)

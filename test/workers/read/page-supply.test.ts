@@ -5,7 +5,7 @@ import { performance } from '../../../engine/base/real-timers.ts'
 import { PageSupply, SMALL_MS } from '../../../workers/read/page-supply.ts'
 
 /** Of 100 accesses, each at this interval takes 10 µs. */
-function probed(trapInterval: number) {
+function probed(trapInterval: number, isSweeping = true) {
   const clock = { nowMs: 1, stepMs: 0 }
   const now = vi.spyOn(performance, 'now').mockImplementation(() => (clock.nowMs += clock.stepMs))
   const fd = openSync(process.execPath, 'r')
@@ -15,6 +15,7 @@ function probed(trapInterval: number) {
   })
   const supply = new PageSupply()
   for (let count = 0; count < 100; count += 1) {
+    if (isSweeping) supply.withDescriptor(fd, () => undefined)
     clock.stepMs = count % trapInterval === 0 ? 0.01 : 0.0002
     supply.probe(new Uint8Array(1), 0)
   }
@@ -28,6 +29,11 @@ function probed(trapInterval: number) {
 
 it('keeps large folios although some accesses are interrupted', () => {
   const { fd, usedFor } = probed(10)
+  expect(usedFor(fd)).toBe(fd)
+})
+
+it('judges no pages without sweeps', () => {
+  const { fd, usedFor } = probed(1, false)
   expect(usedFor(fd)).toBe(fd)
 })
 
