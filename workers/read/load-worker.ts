@@ -34,7 +34,7 @@ const port = parentPort!
 const files = nodeFileSystem()
 const scratch = Buffer.allocUnsafeSlow(EXTENT_BYTES_MAX)
 const together = MappedRanges.create()
-const supply = new PageSupply()
+const supply = new PageSupply(files)
 
 const disk: Disk = {
   open(path) {

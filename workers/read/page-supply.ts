@@ -3,9 +3,9 @@
  * large free blocks to the host, and the next access to each of their pages then traps. Folios of
  * 16 to 64 KiB mostly come from fragments that it has kept. Elsewhere they only cost CPU time.
  */
-import { closeSync, openSync } from 'node:fs'
 import { systemErrorCode } from '../../engine/base/errors.ts'
 import { performance } from '../../engine/base/real-timers.ts'
+import type { FileSystem } from '../../engine/file/file-system.ts'
 
 /** A miss in all caches takes a tenth of this, and a trap about three times as much. */
 const TRAP_MS = 0.005
@@ -18,9 +18,14 @@ export const SMALL_MS = 60_000
 const accessed = new Uint8Array(1)
 
 export class PageSupply {
+  readonly #files: FileSystem
   #trapCount = 0
   #smallUntilMs = 0
   #hasSwept = false
+
+  constructor(files: FileSystem) {
+    this.#files = files
+  }
 
   /** Times the first access to a page that was just mapped, once after each sweep. */
   probe(mapped: Uint8Array, position: number): void {
@@ -42,19 +47,19 @@ export class PageSupply {
    */
   withDescriptor(fd: number, sweep: (fd: number) => void): void {
     this.#hasSwept = true
-    const own = performance.now() < this.#smallUntilMs ? reopen(fd) : undefined
+    const own = performance.now() < this.#smallUntilMs ? reopen(this.#files, fd) : undefined
     try {
       sweep(own ?? fd)
     } finally {
-      if (own !== undefined) closeSync(own)
+      if (own !== undefined) this.#files.close(own)
     }
   }
 }
 
 /** @returns undefined without `/proc`, or when no descriptor is left */
-function reopen(fd: number): number | undefined {
+function reopen(files: FileSystem, fd: number): number | undefined {
   try {
-    return openSync(`/proc/self/fd/${fd}`, 'r')
+    return files.open(`/proc/self/fd/${fd}`, 'read')
   } catch (error) {
     if (systemErrorCode(error) === undefined) throw error
     return undefined

@@ -2,6 +2,7 @@
 import { closeSync, fstatSync, openSync } from 'node:fs'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { performance } from '../../../engine/base/real-timers.ts'
+import { nodeFileSystem } from '../../../engine/file/node-file-system.ts'
 import { PageSupply, SMALL_MS } from '../../../workers/read/page-supply.ts'
 
 /** Of 100 accesses, each at this interval takes 10 µs. */
@@ -13,7 +14,7 @@ function probed(trapInterval: number, isSweeping = true) {
     now.mockRestore()
     closeSync(fd)
   })
-  const supply = new PageSupply()
+  const supply = new PageSupply(nodeFileSystem())
   for (let count = 0; count < 100; count += 1) {
     if (isSweeping) supply.withDescriptor(fd, () => undefined)
     clock.stepMs = count % trapInterval === 0 ? 0.01 : 0.0002
