@@ -31,6 +31,10 @@ export const PAUSE_SECONDS = 3
 const BUSY_BYTES_MAX = MIB
 /** An offset in a save, apart from its key. */
 const ENTRY_BYTES = 16
+/** An offset in a record of its own, apart from its key. */
+const RECORD_BYTES_MAX = 512
+/** A character of a key in a record: JSON escapes a control character in six. */
+const CHARACTER_BYTES_MAX = 6
 
 export interface LightJournalParts {
   readonly store: Store
@@ -121,15 +125,25 @@ export class LightJournal implements Capability {
   async #writeRecent(): Promise<void> {
     const keys: string[] = []
     let busyBytes = 0
+    let keyLengthMax = 0
     for (const { key, idleSeconds } of this.#parts.offsets.light.recent.values()) {
       const isKept = idleSeconds < PAUSE_SECONDS && busyBytes < BUSY_BYTES_MAX
       if (isKept) busyBytes += key.length + ENTRY_BYTES
       else keys.push(key)
+      keyLengthMax = Math.max(keyLengthMax, key.length)
     }
-    for (let at = 0; at <= keys.length && this.canWrite; at += SLICE_COUNT) {
-      if (!this.#writeSlice(keys.slice(at, at + SLICE_COUNT))) return
+    const count = this.#sliceCount(keyLengthMax)
+    for (let at = 0; at <= keys.length && this.canWrite; at += count) {
+      if (!this.#writeSlice(keys.slice(at, at + count))) return
       await nextTurn()
     }
+  }
+
+  /** The log has one spare segment. It would refuse the end of a longer slice every time. */
+  #sliceCount(keyLengthMax: number): number {
+    const offsetBytesMax = RECORD_BYTES_MAX + CHARACTER_BYTES_MAX * keyLengthMax
+    const count = Math.floor(newRecordBytesMax(this.#parts.store.log) / offsetBytesMax)
+    return Math.max(1, Math.min(count, SLICE_COUNT))
   }
 
   #writeSlice(keys: readonly string[]): boolean {

@@ -4,12 +4,13 @@
  */
 import { expect, test } from 'vitest'
 import { silentLogger as logger } from '../../../../engine/base/logger.ts'
-import { MIB } from '../../../../engine/base/units.ts'
+import { KIB, MIB } from '../../../../engine/base/units.ts'
 import { LIGHT_JOURNAL_TOPIC } from '../../../../engine/format/light-names.ts'
 import { ConsumerOffsets } from '../../../../net/broker/offsets/consumer-offsets.ts'
 import { LightJournal } from '../../../../net/broker/offsets/light-journal.ts'
 import type { ThreadedStore } from '../../../../workers/store/threaded-store.ts'
 import { temporaryFolder } from '../../../helpers/temporary-folder.ts'
+import { until } from '../../../helpers/until.ts'
 import { into, lightClient } from '../light/light-client.ts'
 import { numbered, PopBroker } from '../pop/pop-broker.ts'
 
@@ -46,7 +47,9 @@ test('an offset is moved when its consumer pauses', async () => {
 })
 
 test('busy offsets add about 1 MiB to a save at most', async () => {
-  await using running = await PopBroker.start({ enableLmq: true })
+  // In one segment: a move that finds the next one missing leaves its offsets for the next second.
+  const store = { segmentBytes: 16 * MIB }
+  await using running = await PopBroker.start({ enableLmq: true, store })
   using folder = temporaryFolder('moves')
   const home = await lightClient(running)
   const names = numbered(2000, `%LMQ%${'x'.repeat(1000)}`)
@@ -57,5 +60,26 @@ test('busy offsets add about 1 MiB to a save at most', async () => {
   for (const name of names) offsets.commit('guards', name, 0, 1, 'a consumer')
   await passSecond()
   expect(offsets.encode().length / MIB).toBeCloseTo(1, 1)
+  expect(names.filter((name) => offsets.get('guards', name, 0) !== 1)).toEqual([])
+})
+
+test('offsets that fill several segments are moved, each of them about once', async () => {
+  const store = { segmentBytes: 64 * KIB }
+  await using running = await PopBroker.start({ enableLmq: true, store })
+  using folder = temporaryFolder('moves')
+  const home = await lightClient(running)
+  const names = numbered(1000, `%LMQ%${'x'.repeat(200)}`)
+  for (let at = 0; at < names.length; at += 50) {
+    await home.tryBatch(names.slice(at, at + 50).map((name) => into(name)))
+  }
+  const { offsets, passSecond } = journalOn(running, folder.path)
+  for (const name of names) offsets.commit('guards', name, 0, 1, 'a consumer')
+  const { log } = running.broker.store as ThreadedStore
+  const startOffset = log.appendedOffset
+  await until(async () => {
+    await passSecond()
+    expect(log.appendedOffset - startOffset).toBeLessThan(2 * names.join().length)
+    return offsets.light.recent.size === 0
+  })
   expect(names.filter((name) => offsets.get('guards', name, 0) !== 1)).toEqual([])
 })
