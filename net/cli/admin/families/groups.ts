@@ -175,7 +175,7 @@ async function progressOf(
   withClients: boolean,
 ): Promise<ShownProgress> {
   const progress = await admin.groups.progress(group, topic)
-  if (progress.queues.length === 0) throw await noProgress(admin, group)
+  if (progress.queues.length === 0) throw await noProgress(admin, group, topic)
   if (!withClients) return progress
   const members = (await admin.groups.connections(group))?.connectionSet ?? []
   const clientIps = new Map<string, string>()
@@ -189,12 +189,18 @@ async function progressOf(
   return { ...progress, queues }
 }
 
-async function noProgress(admin: AdminClient, group: string): Promise<NotFoundError> {
+async function noProgress(
+  admin: AdminClient,
+  group: string,
+  topic: string | undefined,
+): Promise<NotFoundError> {
   const members = await admin.groups.connections(group)
+  const advice =
+    topic === undefined ? `: ${HOW_TO_LIST}` : ` in ${topic}: omit -t to see its topics`
   return new NotFoundError(
     members?.messageModel === 'BROADCASTING'
       ? `the consumers of ${group} store their offsets locally, because they are broadcasting`
-      : `brokers have no offsets of the group ${group}: ${HOW_TO_LIST}`,
+      : `brokers have no offsets of the group ${group}${advice}`,
   )
 }
 

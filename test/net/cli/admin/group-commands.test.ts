@@ -151,3 +151,10 @@ test('who sent and consumed a message is shown', async () => {
   expect(traces).toMatch(/^Pub +writers .* success/m)
   expect(traces).toMatch(/^Sub +readers .* success/m)
 })
+
+test('consumerProgress names a topic in which the group has no offsets', async () => {
+  await expect(run('consumerProgress -g readers -t Order')).rejects.toMatchObject({
+    code: 'ADMIN_NOT_FOUND',
+    message: expect.stringContaining('of the group readers in Order: omit -t'),
+  })
+})
