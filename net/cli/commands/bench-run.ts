@@ -29,8 +29,8 @@ Examples:
   agena bench run --workload 1-topic-1kb.yaml      a workload of the OpenMessaging Benchmark
 
 It writes NAME.json and a self-contained report NAME.html. It fails if the consumers do not receive
-every acknowledged message. Against a cluster, it changes no setting and leaves out "sync" and
-"library"; NAMESRV_ADDR does not select a cluster.
+every acknowledged message. Against a cluster, it changes no setting and leaves out "sync",
+"catch-up" and "library"; NAMESRV_ADDR does not select a cluster.
 `
 const COMPARE_EXAMPLES = `
 Examples:

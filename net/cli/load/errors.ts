@@ -38,6 +38,11 @@ export type LoadErrorCode =
    * bench send` and `agena bench consume`.
    */
   | 'LOAD_PLATFORM_UNSUPPORTED'
+  /**
+   * The selected parts cannot run against a cluster. Run them on the broker's host, with `--data`
+   * instead of `-n` or `-b`.
+   */
+  | 'LOAD_NOT_FOR_CLUSTERS'
   /** The directory to measure does not exist. Create it, or correct `--data`. */
   | 'LOAD_NO_DIRECTORY'
   /**

@@ -31,6 +31,11 @@ const PASSES_MAX = 6
 const FORGETTING_MS = 4 * CACHED_MS
 /** Hashing would bring the segments back into memory. A real backlog was hashed long before. */
 const SETTINGS = ['blockHashBytesPerSecond=0']
+/** For the report of a run that has no other messages. */
+export const CATCH_UP_LOAD = {
+  messages: 'bodies of 1 KiB, about 2 % of the log',
+  topics: `1 × ${QUEUE_COUNT} queues on each broker`,
+}
 const CATCH_UP: ScenarioDescription = {
   id: 'drain-disk',
   title: 'catch up from the disk',

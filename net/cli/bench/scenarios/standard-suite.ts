@@ -1,11 +1,12 @@
 /** The scenarios of a run without a workload file. */
 import { openFilesMax } from '../../../../engine/base/host.ts'
+import { LoadError } from '../../load/errors.ts'
 import { type MixShape, topicSuffixesOf } from '../../load/mix/message-mix.ts'
 import { assertStampable, mixShapeOf } from '../../load/mix/mix-options.ts'
 import { formatValue } from '../page/chart.ts'
 import type { ScenarioDescription } from '../results.ts'
-import type { PartName, RunOptions } from '../run-options.ts'
-import { measureCatchUp } from './catch-up.ts'
+import { PART_NAMES, type PartName, type RunOptions } from '../run-options.ts'
+import { CATCH_UP_LOAD, measureCatchUp } from './catch-up.ts'
 import { measureLibrary } from './library.ts'
 import {
   connect,
@@ -43,8 +44,12 @@ const DRAIN: ScenarioDescription = {
   conditions: 'one pull of 32 messages in flight for each queue',
 }
 
+/** The settings of a cluster are not ours to change, and its host is not this one. */
+const OWN_HOST_PARTS: readonly PartName[] = ['sync', 'catch-up', 'library']
+
 export async function runStandardSuite(run: Run): Promise<void> {
   const { options, generatorCount, findings } = run
+  if (!isTemporary(options)) checkPartsForCluster(run)
   const mix = mixShapeOf({ ...options, batch: 1 })
   assertStampable(mix)
   const topicCount = options.topic === undefined ? topicSuffixesOf(mix.name).length : 1
@@ -56,7 +61,6 @@ export async function runStandardSuite(run: Run): Promise<void> {
   }
   const has = (name: PartName): boolean => options.only.includes(name)
   await measureBrokers(run, mix, (['send', 'latency', 'sweep'] as const).filter(has), [])
-  // The settings of a cluster are not ours to change, and its host is not this one.
   if (!isTemporary(options)) return
   for (const shards of options.shards?.slice(1) ?? []) {
     await measureBrokers({ ...run, options: { ...options, shards: [shards] } }, mix, ['shards'], [])
@@ -70,8 +74,21 @@ export async function runStandardSuite(run: Run): Promise<void> {
   if (has('sync') && !hasSyncedSends) {
     await measureBrokers(run, mix, ['send'], ['flushDiskType=SYNC_FLUSH'])
   }
-  if (has('catch-up')) await measureCatchUp(run, timesOf(options))
+  if (has('catch-up')) {
+    const isAlone = findings.target === undefined && !has('library')
+    if (isAlone) findings.load = { ...CATCH_UP_LOAD, generatorCount }
+    await measureCatchUp(run, timesOf(options))
+  }
   if (has('library')) await measureLibrary(run, mix, timesOf(options))
+}
+
+/** Without `--only`, nobody has asked for the parts that are left out. */
+function checkPartsForCluster({ options: { only }, warn }: Run): void {
+  const omitted = only.filter((name) => OWN_HOST_PARTS.includes(name))
+  if (omitted.length === 0 || only.length === PART_NAMES.length) return
+  const text = `${omitted.join(', ')} cannot run against a cluster: use --data on the broker's host`
+  if (omitted.length === only.length) throw new LoadError('LOAD_NOT_FOR_CLUSTERS', text)
+  warn(`--only ${text}.`)
 }
 
 function timesOf({ rounds, duration, warmup }: RunOptions): Times {

@@ -162,7 +162,8 @@ test.for([{ flags: [] }, { flags: ['--shards=2'] }])(
     const words = [...SHORT, '--only=catch-up', '--rounds=2', '--json', ...flags]
     const ended = await runAgena(words, { cwd: folder.path })
     expect(ended.exitCode, ended.stderr).toBe(0)
-    const { scenarios, verifiedCount, warnings } = JSON.parse(ended.stdout) as RunResults
+    const { load, scenarios, verifiedCount, warnings } = JSON.parse(ended.stdout) as RunResults
+    expect(load?.messages).toContain('bodies of 1 KiB')
     const { rounds } = scenarios[0]!
     expect(rounds.map(({ messageCount }) => messageCount % verifiedCount)).toEqual([0, 0])
     const [first, second] = rounds.map(({ diskReads }) => diskReads!.bytesPerMessage)
@@ -209,6 +210,19 @@ test('a run does not create the directory to measure', async () => {
   const { stderr } = await runAgena([...SHORT, '--data=mnt/nvme'], { cwd: folder.path })
   expect(stderr).toContain('there is no directory mnt/nvme (LOAD_NO_DIRECTORY)')
   expect(readdirSync(folder.path)).toEqual([])
+})
+
+test('parts that cannot run against a cluster are named', { timeout: TIMEOUT_MS }, async () => {
+  using folder = temporaryFolder()
+  await using broker = await RunningStandalone.start()
+  const words = [...SHORT, '-b', broker.server.brokerAddress, '--rate=20', '--json']
+  const run = (only: string) => runAgena([...words, '--only', only], { cwd: folder.path })
+  const alone = await run('catch-up')
+  expect(alone.stderr).toMatch(/catch-up cannot run against a cluster.*\(LOAD_NOT_FOR_CLUSTERS\)/)
+  expect([alone.exitCode, readdirSync(folder.path)]).toEqual([1, []])
+  const { scenarios, warnings } = JSON.parse((await run('latency,sync')).stdout) as RunResults
+  expect(scenarios.map(({ id }) => id)).toEqual(['end-to-end'])
+  expect(warnings[0]).toContain('sync cannot run against a cluster')
 })
 
 test('a run at a fixed rate warms up at that rate', { timeout: TIMEOUT_MS }, async () => {
