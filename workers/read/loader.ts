@@ -73,6 +73,7 @@ export class Loader {
   async load(files: readonly FileRanges[], options: LoadOptions = {}): Promise<boolean> {
     const { failure, isDeclined, isShort, isVerified } =
       (this.#isOccasional(files) ? await this.#loadInPoolWhileQuick(files) : undefined) ??
+      (this.#isStalled ? await this.#loadInPoolWhileStalled(files) : undefined) ??
       (await this.#loadInThread(files, options)) ??
       (await this.#loadInPool(files))
     if (failure !== undefined) {
@@ -111,10 +112,7 @@ export class Loader {
       for (;;) {
         const report = await load.reportOrStall()
         if (report !== undefined) return report
-        // The pool's small requests would slow the thread down when it resumes.
-        const inPool = this.#loadInPoolUntil(files, () => !thread.isStalled).catch(
-          () => 'failed' as const,
-        )
+        const inPool = this.#loadInPoolWhileStalled(files).catch(() => 'failed' as const)
         onLingering?.(load.report)
         onLingering?.(inPool)
         const outcome = await Promise.race([load.report, inPool])
@@ -137,6 +135,14 @@ export class Loader {
     )
   }
 
+  /**
+   * The pool's small requests cost the event loop far more, and would slow the resumed thread down.
+   * @returns undefined to leave the load to the thread
+   */
+  #loadInPoolWhileStalled(files: readonly FileRanges[]): Promise<Outcome | undefined> {
+    return this.#loadInPoolUntil(files, () => !this.#isStalled)
+  }
+
   /** @returns undefined if the condition has ended the load early */
   async #loadInPoolUntil(
     files: readonly FileRanges[],
@@ -155,7 +161,7 @@ export class Loader {
     // Its few threads are for the loads that a reader waits for.
     if (files[0]?.checks === 'regions') return { isVerified: false, isDeclined: true }
     // The request on which the thread hangs may be a whole block.
-    const reachBytes = this.#thread?.isStalled === true ? BLOCK_BYTES : 0
+    const reachBytes = this.#isStalled ? BLOCK_BYTES : 0
     const isWhole = await this.#pool.load(extentsOf(files), { reachBytes, isWanted })
     return { isVerified: false, isShort: !isWhole }
   }
@@ -174,6 +180,10 @@ export class Loader {
     }
     const isFew = period.count <= POOL_COUNT_MAX && period.bytes <= POOL_BYTES_MAX
     return isFew && this.#pool.busyMs < POOL_BUSY_MS
+  }
+
+  get #isStalled(): boolean {
+    return this.#thread?.isStalled === true
   }
 
   get #mayUseThread(): boolean {

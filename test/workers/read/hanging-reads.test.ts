@@ -1,8 +1,8 @@
 /** A read that hangs delays only the readers of its data, in the pool and in the thread. */
 import { setEnvironmentData } from 'node:worker_threads'
 import { expect, it } from 'vitest'
-import { KIB, MIB } from '../../../engine/base/units.ts'
-import { LoadPool } from '../../../workers/read/load-pool.ts'
+import { GIB, KIB, MIB } from '../../../engine/base/units.ts'
+import { LoadPool, POOL_READS_MAX } from '../../../workers/read/load-pool.ts'
 import { Loader } from '../../../workers/read/loader.ts'
 import { isPortableRun } from '../../helpers/portable-run.ts'
 
@@ -83,6 +83,31 @@ it.skipIf(isPortableRun)('overtakes a thread that hangs, and returns to it later
   await Promise.all(neighbours)
   await expect.poll(() => loader.load(at(MIB))).toBe(true)
   end()
+})
+
+it.skipIf(isPortableRun)('returns the loads of a stall to the thread that resumes', async () => {
+  const mayRead = Promise.withResolvers<boolean>()
+  let readCount = 0
+  const pool = new LoadPool(({ position }) => {
+    if (position < 1000 * MIB) return Promise.resolve(true)
+    readCount += 1
+    return mayRead.promise
+  })
+  const script = new URL(`data:text/javascript,${encodeURIComponent(HANGING_THREAD)}`)
+  const loader = new Loader(script, pool)
+  const gate = new Int32Array(new SharedArrayBuffer(4))
+  const lingering: Promise<unknown>[] = []
+  await loader.load([{ ...at(0, 200)[0]!, mapped: Buffer.from(gate.buffer) }], {
+    onLingering: (work) => lingering.push(work),
+  })
+  const loads = Array.from({ length: 10 }, (_, index) => loader.load(at((index + 1) * GIB, 32)))
+
+  Atomics.store(gate, 0, 1)
+  Atomics.notify(gate, 0)
+  await Promise.all(lingering)
+  mayRead.resolve(true)
+  await Promise.all(loads)
+  expect(readCount).toBe(POOL_READS_MAX)
 })
 
 it.skipIf(isPortableRun)('overtakes a thread whose first volume does not answer', async () => {
