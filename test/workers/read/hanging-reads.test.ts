@@ -2,16 +2,23 @@
 import { setEnvironmentData } from 'node:worker_threads'
 import { expect, it } from 'vitest'
 import { GIB, KIB, MIB } from '../../../engine/base/units.ts'
+import { LoadWord } from '../../../workers/read/load-pipeline.ts'
 import { LoadPool, POOL_READS_MAX } from '../../../workers/read/load-pool.ts'
 import { Loader } from '../../../workers/read/loader.ts'
 import { isPortableRun } from '../../helpers/portable-run.ts'
 
-/** It begins its first step, and reports all loads when the first byte of a mapping is set. */
+const THREAD_STATE = JSON.stringify(
+  new URL('../../../engine/base/thread-state.js', import.meta.url),
+)
+/** It hangs in a load with a mapping until the first byte of that is set, and then steps on. */
 const HANGING_THREAD = `
   import { parentPort as port } from 'node:worker_threads'
-  port.once('message', (stepCount) => port.on('message', ({ id, files: [{ mapped }] }) => {
-    Atomics.add(stepCount, 0, 1)
+  import { ownThreadId } from ${THREAD_STATE}
+  port.once('message', (words) => port.on('message', ({ id, files: [{ mapped }] }) => {
+    Atomics.store(words, ${LoadWord.THREAD_ID}, ownThreadId())
+    Atomics.add(words, ${LoadWord.STEP_COUNT}, 1)
     if (mapped) Atomics.wait(new Int32Array(mapped.buffer), 0, 0, 60_000)
+    Atomics.add(words, ${LoadWord.STEP_COUNT}, 1)
     port.postMessage({ id, isVerified: true })
   }))`
 
