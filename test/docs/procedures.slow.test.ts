@@ -138,6 +138,17 @@ test(
 )
 
 test(
+  'a catch-up gets a rate limit, and loses it again',
+  procedure({ places: ['operating.md: Catching up'] }, async (host, [limit, remove, list]) => {
+    await host.serve('agena standalone')
+    await host.run(limit!)
+    expect(await host.run(list!)).toMatch(/Group:billing.*\(2000\)/)
+    await host.run(remove!)
+    expect(await host.run(list!)).not.toContain('billing')
+  }),
+)
+
+test(
   'a recipe: a worker gets the messages of a key in order',
   procedure(
     { places: ['recipes.md: Order per key with a pool of workers'] },
