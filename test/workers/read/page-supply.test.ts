@@ -4,12 +4,13 @@ import { expect, it, onTestFinished, vi } from 'vitest'
 import { performance } from '../../../engine/base/real-timers.ts'
 import { nodeFileSystem } from '../../../engine/file/node-file-system.ts'
 import { PageSupply, SMALL_MS } from '../../../workers/read/page-supply.ts'
+import { hasProc } from '../../helpers/host-abilities.ts'
 
 /** Of 100 accesses, each at this interval takes 10 µs. */
 function probed(trapInterval: number, isSweeping = true) {
   const clock = { nowMs: 1, stepMs: 0 }
   const now = vi.spyOn(performance, 'now').mockImplementation(() => (clock.nowMs += clock.stepMs))
-  const fd = openSync(process.execPath, 'r')
+  const fd = openSync(import.meta.filename, 'r')
   onTestFinished(() => {
     now.mockRestore()
     closeSync(fd)
@@ -38,7 +39,7 @@ it('judges no pages without sweeps', () => {
   expect(usedFor(fd)).toBe(fd)
 })
 
-it('opens the file anew while many accesses trap, and closes it again', () => {
+it.skipIf(!hasProc)('opens the file anew while many accesses trap, and closes it again', () => {
   const { clock, fd, supply, usedFor } = probed(2)
   const own = usedFor(fd)
   expect(own).not.toBe(fd)
