@@ -61,6 +61,20 @@ class Block {
     this.isDense = this.hasLed = false
   }
 
+  /**
+   * The pages of old holes may have left memory, and then split nothing. Their requests are served,
+   * and must not make the block dense for a later, sparse reader.
+   */
+  forgetOldHoles(nowMs: number): void {
+    if (this.holeCount === 0 || nowMs - this.holeMs < BLOCK_MS) return
+    const waitingCount = Math.max(this.requestCount - this.holeCount, 0)
+    this.pages.fill(0)
+    this.lengthBytes *= waitingCount / Math.max(this.requestCount, 1)
+    this.requestCount = waitingCount
+    this.holeCount = 0
+    this.isDense &&= waitingCount > 0
+  }
+
   /** Groups that read the same records count once. */
   add({ position, lengthBytes }: Extent): void {
     const page = ((position - alignDown(position, BLOCK_BYTES)) / PAGE_BYTES) | 0
@@ -140,8 +154,7 @@ export class DenseBlocks {
     for (const extent of extents) {
       const block = this.#blockAt(extent.file.path, extent.position, nowMs)
       if (nowMs - block.takenMs >= TAKEN_MS) block.countAnew()
-      // The pages of old holes may have left memory, and then split nothing.
-      if (nowMs - block.holeMs >= BLOCK_MS) block.holeCount = 0
+      block.forgetOldHoles(nowMs)
       block.add(extent)
       if (!block.isDense) this.#judge(block, extent.file.path, extent.position, nowMs)
     }
@@ -290,8 +303,9 @@ export class DenseBlocks {
     this.#count = 0
     this.#untilMs = nowMs + BLOCK_MS
     for (const [path, blocks] of this.#byPath) {
-      for (const [number, { isDense, takenMs }] of blocks) {
-        if (!isDense || takenMs <= nowMs) blocks.delete(number)
+      for (const [number, block] of blocks) {
+        block.forgetOldHoles(nowMs)
+        if (!block.isDense || block.takenMs <= nowMs) blocks.delete(number)
       }
       this.#count += blocks.size
       if (blocks.size === 0) this.#byPath.delete(path)

@@ -223,6 +223,22 @@ it('forgets a taken block also if no other one was asked for', () => {
   expect([0, TAKEN_MS].map((nowMs) => blocks.covers(extents[1]!, nowMs))).toEqual([true, false])
 })
 
+it.each([
+  { servedCount: 40, isTaken: false },
+  { servedCount: 20, isTaken: true },
+])('keeps a block that was read in pieces dense only for waiting requests: %o', (row) => {
+  const blocks = new DenseBlocks(new DiskLimits())
+  const extents = extentsOf([spread(20, 24 * KIB), spread(20, 24 * KIB, 8 * KIB)])
+  for (const extent of extents.slice(0, row.servedCount)) {
+    blocks.add([extent], 1)
+    blocks.takeAlone(extent, true, 1)
+  }
+  blocks.add(extents.slice(row.servedCount), 1)
+  const [sparse] = extentsOf([spread(1, KIB, 500 * KIB)])
+  blocks.add([sparse!], 60_000)
+  expect(blocks.takeAlone(sparse!, false, 60_000)).toBe(!row.isTaken)
+})
+
 it('keeps its verdicts when a volume is about as it was guessed', () => {
   const limits = new DiskLimits()
   const blocks = new DenseBlocks(limits)
