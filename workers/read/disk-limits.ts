@@ -26,7 +26,7 @@ const LEAD_BYTES_MAX = 8 * MIB
 /** How far from a wanted range the loader may read: lead, sweep, and two windows of the kernel. */
 export const REACH_BYTES = LEAD_BYTES_MAX + DEEP_BYTES_MAX / 2 + 2 * DEEP_BYTES_MAX
 /** The CPU time of a request is worth the first number, and volumes split larger ones. */
-const REQUEST_BYTES_MIN = 32 * KIB
+export const REQUEST_BYTES_MIN = 32 * KIB
 const REQUEST_BYTES_MAX = 256 * KIB
 /** On a slow disk, bytes count for more than CPU time. */
 const SLOW_REQUEST_BYTES_MIN = 16 * KIB

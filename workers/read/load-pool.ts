@@ -12,6 +12,7 @@ import { alignDown, alignUp, PAGE_BYTES } from '../../engine/base/units.ts'
 import type { ColdRange } from '../../engine/file/cold-range.ts'
 import { disableReadAhead, dropFolios } from '../../engine/file/hints.ts'
 import { EXTENT_BYTES_MAX, type Extent } from './load-plan.ts'
+import { PoolBlocks } from './pool-blocks.ts'
 
 /** One thread of the pool stays free for flushes and name look-ups. */
 export const POOL_READS_MAX = Math.max(1, (Number(process.env['UV_THREADPOOL_SIZE']) || 4) - 1)
@@ -21,6 +22,8 @@ const readFile = promisify(read)
 export interface PoolLoad {
   /** A read this near to one in progress may hang with it, and does not get the last thread. */
   readonly reachBytes: number
+  /** Whether it shares reads with other loads, see `pool-blocks.ts`. @default false */
+  readonly isJoined?: boolean
   /** Ends the load early when it returns false. It is told how many extents are not queued yet. */
   readonly isWanted?: ((leftCount: number) => boolean) | undefined
 }
@@ -35,6 +38,7 @@ interface Claim {
 
 export class LoadPool {
   readonly #read: typeof readRange
+  readonly #blocks = new PoolBlocks()
   readonly #running = new Set<Claim>()
   /** In order of arrival, each with the function that starts it. */
   readonly #waiting = new Map<Claim, () => void>()
@@ -57,8 +61,8 @@ export class LoadPool {
    * @returns false when the file ends before the range does
    * @throws {StoreError} `STORE_IO_FAILED`
    */
-  copy(range: ColdRange, room: () => Buffer): Promise<boolean> {
-    return this.#run(claimOf({ reachBytes: 0 }, range, 0), range, room)
+  async copy(range: ColdRange, room: () => Buffer): Promise<boolean> {
+    return (await this.#run(claimOf({ reachBytes: 0 }, range, 0), range, room)) === true
   }
 
   /**
@@ -68,37 +72,45 @@ export class LoadPool {
    */
   async load(extents: readonly Extent[], load: PoolLoad): Promise<boolean> {
     const scratch = (this.#scratch ??= Buffer.allocUnsafeSlow(EXTENT_BYTES_MAX))
-    const rest = extents.values()
+    const blocks = load.isJoined === true ? this.#blocks.add(extents) : []
+    const rest = extents.entries()
     let leftCount = extents.length
     let areWhole = true
     const isWanted = (): boolean => load.isWanted?.(leftCount) !== false
+    // As a load of its own, it waits for each read that has a page of it.
+    const readBlock = async (range: ColdRange): Promise<boolean> =>
+      (await this.#run(claimOf({ ...load }, range, 0), range, () => scratch, isWanted)) === true
     const readers = extents.slice(0, POOL_READS_MAX).map(async () => {
-      for (const { file, position, lengthBytes, extraBytes } of rest) {
+      for (const [index, { file, position, lengthBytes, extraBytes }] of rest) {
         if (!isWanted()) return
         leftCount -= 1
+        const block = blocks[index]
+        if (block?.isDense === true && (await block.load(readBlock))) continue
         const range = { path: file.path, position, lengthBytes }
         const room = (): Buffer => scratch.subarray(0, lengthBytes + extraBytes)
         const claim = claimOf(load, range, extraBytes)
-        if (!(await this.#run(claim, range, room, isWanted))) areWhole = false
+        if ((await this.#run(claim, range, room, isWanted)) === false) areWhole = false
       }
     })
     // No file may be open when the load has ended.
     await Promise.allSettled(readers)
+    this.#blocks.remove(blocks)
     await Promise.all(readers)
     return areWhole
   }
 
+  /** @returns undefined if it is no longer wanted when its turn comes */
   async #run(
     claim: Claim,
     range: ColdRange,
     room: () => Buffer,
     isWanted?: () => boolean,
-  ): Promise<boolean> {
+  ): Promise<boolean | undefined> {
     if (this.#running.size === 0) this.#busySinceMs = performance.now()
     if (this.#mayStart(claim)) this.#running.add(claim)
     else await new Promise<void>((start) => this.#waiting.set(claim, start))
     try {
-      if (isWanted?.() === false) return true
+      if (isWanted?.() === false) return undefined
       return await this.#read(range, room()).catch((cause: unknown) => {
         throw unreadable(range, cause)
       })

@@ -160,9 +160,10 @@ export class Loader {
   ): Promise<Outcome> {
     // Its few threads are for the loads that a reader waits for.
     if (files[0]?.checks === 'regions') return { isVerified: false, isDeclined: true }
+    const isJoined = this.#isStalled
     // The request on which the thread hangs may be a whole block.
-    const reachBytes = this.#isStalled ? BLOCK_BYTES : 0
-    const isWhole = await this.#pool.load(extentsOf(files), { reachBytes, isWanted })
+    const reachBytes = isJoined ? BLOCK_BYTES : 0
+    const isWhole = await this.#pool.load(extentsOf(files), { reachBytes, isJoined, isWanted })
     return { isVerified: false, isShort: !isWhole }
   }
 

@@ -3,6 +3,7 @@ import { setEnvironmentData } from 'node:worker_threads'
 import { expect, it } from 'vitest'
 import { GIB, KIB, MIB } from '../../../engine/base/units.ts'
 import { LoadWord } from '../../../workers/read/load-pipeline.ts'
+import { EXTENT_BYTES_MAX } from '../../../workers/read/load-plan.ts'
 import { LoadPool, POOL_READS_MAX } from '../../../workers/read/load-pool.ts'
 import { Loader } from '../../../workers/read/loader.ts'
 import { isPortableRun } from '../../helpers/portable-run.ts'
@@ -115,6 +116,28 @@ it.skipIf(isPortableRun)('returns the loads of a stall to the thread that resume
   mayRead.resolve(true)
   await Promise.all(loads)
   expect(readCount).toBe(POOL_READS_MAX)
+})
+
+it.skipIf(isPortableRun)('reads a dense backlog in blocks while the thread hangs', async () => {
+  const lengths: number[] = []
+  const pool = new LoadPool(async ({ lengthBytes }) => lengths.push(lengthBytes) > 0)
+  const script = new URL(`data:text/javascript,${encodeURIComponent(HANGING_THREAD)}`)
+  const loader = new Loader(script, pool)
+  const gate = new Int32Array(new SharedArrayBuffer(4))
+  const lingering: Promise<unknown>[] = []
+  await loader.load([{ ...at(0, 200)[0]!, mapped: Buffer.from(gate.buffer) }], {
+    onLingering: (work) => lingering.push(work),
+  })
+  lengths.length = 0
+  await Promise.all(
+    Array.from({ length: 200 }, (_, queue) => loader.load(at(GIB + queue * KIB, 32))),
+  )
+  expect(lengths.length).toBeLessThan((200 * 32) / 10)
+  expect(lengths).toContain(EXTENT_BYTES_MAX)
+
+  Atomics.store(gate, 0, 1)
+  Atomics.notify(gate, 0)
+  await Promise.all(lingering)
 })
 
 it.skipIf(isPortableRun)('overtakes a thread whose first volume does not answer', async () => {
