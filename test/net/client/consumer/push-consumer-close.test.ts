@@ -72,17 +72,21 @@ test('a listener closes its consumer before its first await', async () => {
 test('close waits for the other calls of the listener', async () => {
   const started = Promise.withResolvers<PushConsumer>()
   const slow = Promise.withResolvers<void>()
+  let callCount = 0
   const ends: string[] = []
   place.append('closes', 'slow')
   const consumer = await place.start({
     closeTimeoutMs,
     onMessage: async ([message]) => {
+      callCount += 1
       if (message!.body.toString() === 'slow') await slow.promise
       else await (await started.promise).close()
       ends.push(message!.body.toString())
       return 'success'
     },
   })
+  // The second call may begin in a later turn, and none begins after a close.
+  await expect.poll(() => callCount).toBe(2)
   started.resolve(consumer)
   await expect.poll(() => consumer.status).toBe('closing')
   slow.resolve()
