@@ -93,6 +93,23 @@ it.skipIf(isPortableRun)('overtakes a thread that hangs, and returns to it later
   end()
 })
 
+/** A loader whose thread hangs in a load that the pool has overtaken. */
+async function stalledLoader(pool: LoadPool) {
+  const script = new URL(`data:text/javascript,${encodeURIComponent(HANGING_THREAD)}`)
+  const loader = new Loader(script, pool)
+  const gate = new Int32Array(new SharedArrayBuffer(4))
+  const lingering: Promise<unknown>[] = []
+  await loader.load([{ ...at(0, 200)[0]!, mapped: Buffer.from(gate.buffer) }], {
+    onLingering: (work) => lingering.push(work),
+  })
+  const resume = async () => {
+    Atomics.store(gate, 0, 1)
+    Atomics.notify(gate, 0)
+    await Promise.all(lingering)
+  }
+  return { loader, resume }
+}
+
 it.skipIf(isPortableRun)('returns the loads of a stall to the thread that resumes', async () => {
   const mayRead = Promise.withResolvers<boolean>()
   let readCount = 0
@@ -101,18 +118,10 @@ it.skipIf(isPortableRun)('returns the loads of a stall to the thread that resume
     readCount += 1
     return mayRead.promise
   })
-  const script = new URL(`data:text/javascript,${encodeURIComponent(HANGING_THREAD)}`)
-  const loader = new Loader(script, pool)
-  const gate = new Int32Array(new SharedArrayBuffer(4))
-  const lingering: Promise<unknown>[] = []
-  await loader.load([{ ...at(0, 200)[0]!, mapped: Buffer.from(gate.buffer) }], {
-    onLingering: (work) => lingering.push(work),
-  })
+  const { loader, resume } = await stalledLoader(pool)
   const loads = Array.from({ length: 10 }, (_, index) => loader.load(at((index + 1) * GIB, 32)))
 
-  Atomics.store(gate, 0, 1)
-  Atomics.notify(gate, 0)
-  await Promise.all(lingering)
+  await resume()
   mayRead.resolve(true)
   await Promise.all(loads)
   expect(readCount).toBe(POOL_READS_MAX)
@@ -121,13 +130,7 @@ it.skipIf(isPortableRun)('returns the loads of a stall to the thread that resume
 it.skipIf(isPortableRun)('reads a dense backlog in blocks while the thread hangs', async () => {
   const lengths: number[] = []
   const pool = new LoadPool(async ({ lengthBytes }) => lengths.push(lengthBytes) > 0)
-  const script = new URL(`data:text/javascript,${encodeURIComponent(HANGING_THREAD)}`)
-  const loader = new Loader(script, pool)
-  const gate = new Int32Array(new SharedArrayBuffer(4))
-  const lingering: Promise<unknown>[] = []
-  await loader.load([{ ...at(0, 200)[0]!, mapped: Buffer.from(gate.buffer) }], {
-    onLingering: (work) => lingering.push(work),
-  })
+  const { loader, resume } = await stalledLoader(pool)
   lengths.length = 0
   await Promise.all(
     Array.from({ length: 200 }, (_, queue) => loader.load(at(GIB + queue * KIB, 32))),
@@ -135,9 +138,7 @@ it.skipIf(isPortableRun)('reads a dense backlog in blocks while the thread hangs
   expect(lengths.length).toBeLessThan((200 * 32) / 10)
   expect(lengths).toContain(EXTENT_BYTES_MAX)
 
-  Atomics.store(gate, 0, 1)
-  Atomics.notify(gate, 0)
-  await Promise.all(lingering)
+  await resume()
 })
 
 it.skipIf(isPortableRun)('overtakes a thread whose first volume does not answer', async () => {
