@@ -56,6 +56,11 @@ const metrics = {
   readsPerMessage: { heading: 'disk reads/msg', ...FRACTION },
   readKibPerMessage: { heading: 'KiB read/msg', format: (kib) => kib.toFixed(1) },
   idleCores: { heading: 'idle cores', ...FRACTION },
+  /** The share of the time in which the event loop is runnable, but has no core. */
+  loopWaitPercent: { heading: 'loop waits %', format: (percent) => percent.toFixed(0) },
+  /** The mean time of a request in the disk and its queue. */
+  diskWriteUs: { heading: 'disk write', format: formatTime },
+  diskFlushUs: { heading: 'disk flush', format: formatTime },
   generatorUs: { heading: 'generator µs', ...FRACTION },
   generatorCores: { heading: 'its cores', ...FRACTION },
   // When other programs keep more cores busy, a measurement says little.

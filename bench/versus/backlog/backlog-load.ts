@@ -1,7 +1,5 @@
 /** Measures consumers that catch up. A round repeats the catch-up until its time is used. */
-import { readdirSync, readFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { systemErrorCode } from '../../../engine/base/errors.ts'
 import { KIB, MIB } from '../../../engine/base/units.ts'
 import { WINDOW_IDLE_MS } from '../../../engine/read/read-windows.ts'
 import { CACHED_MS } from '../../../engine/read/resident-blocks.ts'
@@ -30,6 +28,7 @@ import {
   topicsOf,
   writeBacklog,
 } from './cold-store.ts'
+import { countersOf, hostIdleMs, threadsUsOf, waitsBetween } from './host-counters.ts'
 
 const PULL_COUNT = 32
 const CONNECTIONS_MAX = 16
@@ -100,10 +99,10 @@ async function measureLive(
   { liveWords = [] }: WorkOf<'backlog'>,
   options: VersusOptions,
 ): Promise<Sample> {
-  const [idleMs, startMs] = [hostIdleMs(), performance.now()]
+  const counters = () => countersOf(side.brokerPid, side.dataDirectory)
+  const start = counters()
   const { p50Us, p99Us, p999Us } = await runLoad(side, [...liveWords, ...LIVE_FLAGS], options)
-  const idleCores = (hostIdleMs() - idleMs) / (performance.now() - startMs)
-  return { p50Us, p99Us, p999Us, idleCores }
+  return { p50Us, p99Us, p999Us, ...waitsBetween(start, counters()) }
 }
 
 /** The latency of live messages, while the backlog is read at a fixed rate. */
@@ -194,26 +193,6 @@ async function evict(side: Side): Promise<void> {
   const forgotten = sleep(4 * CACHED_MS)
   evictLog(side)
   await forgotten
-}
-
-/** The sum of all cores, including their waits for the disk. */
-function hostIdleMs(): number {
-  const [idle, waiting] = readFileSync('/proc/stat', 'latin1').split(/ +/, 6).slice(4)
-  return (Number(idle) + Number(waiting)) * 10
-}
-
-/** A pass may be shorter than the steps of 10 ms in which `stat` counts. */
-function threadsUsOf(pid: number): Map<number, number> {
-  const threads = new Map<number, number>()
-  for (const id of readdirSync(`/proc/${pid}/task`)) {
-    try {
-      const text = readFileSync(`/proc/${pid}/task/${id}/schedstat`, 'latin1')
-      threads.set(Number(id), Number.parseInt(text, 10) / 1000)
-    } catch (error) {
-      if (!['ENOENT', 'ESRCH'].includes(systemErrorCode(error) ?? '')) throw error
-    }
-  }
-  return threads
 }
 
 /** Keeps one pull in flight for each queue and group, as push consumers do. */
