@@ -39,6 +39,7 @@ const VARYING = { roundsFactor: 3 } as const
 const DENSE = { ...WITH_CONTROLS, ...VARYING } as const
 const SCALED = { contenders: ['Agena', 'Agena, a tenth'], store: 'long' } as const
 const BESIDE = { contenders: ['Agena', 'Agena, no catch-up'], store: 'long' } as const
+const SYNCED = { ...BESIDE, level: 'sync' } as const
 const DELIVERIES = { layout: LONG, use: 'live', liveWords: ['e2e', '--connections=1'] } as const
 /** With stamps, the generator sleeps between its sends. */
 const SENDS = { ...DELIVERIES, liveWords: ['send', '--stamp'] } as const
@@ -58,8 +59,15 @@ const LARGE_VARIANTS: readonly Variant[] = [
   ['readers', 'and ten times the readers', { layout: LONG, use: 'pulls', groupCount: 10 }, SCALED],
   ['live', 'deliveries, async flush', DELIVERIES, BESIDE],
   ['sends', 'sends, async flush', SENDS, BESIDE],
-  ['synced', 'deliveries, sync flush', DELIVERIES, { ...BESIDE, level: 'sync' }],
-  ['flushes', 'sends, sync flush', SENDS, { ...BESIDE, level: 'sync' }],
+  ['synced', 'deliveries, sync flush', DELIVERIES, { ...SYNCED, ...VARYING }],
+  ['flushes', 'sends, sync flush', SENDS, SYNCED],
+]
+/** A control for `synced`: with the flushes of a slow disk, its 16 sends in flight are too few. */
+const DEEP: Variant = [
+  'deep',
+  'deliveries, sync flush, 64 in flight',
+  { ...DELIVERIES, liveWords: [...DELIVERIES.liveWords, '--in-flight=64'] },
+  { ...SYNCED, ...VARYING },
 ]
 
 const BACKLOG_DISKS = { local: 'local disk', slow: '1 ms of latency' } as const
@@ -92,6 +100,7 @@ export const backlogRows: readonly Row[] = [
     ),
     ...LARGE_VARIANTS.map((variant) => variantRow(disk, variant)),
   ]),
+  variantRow('slow', DEEP),
   backlogRow(
     'local-tenfold',
     `${BACKLOG_DISKS.local}: 10 %, ten times the backlog`,
