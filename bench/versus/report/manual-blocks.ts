@@ -221,11 +221,24 @@ export function backlogBlocks(results: Results): Blocks {
     'backlogs, touched memory': ofDisk('touched', 'local disk, touched memory'),
     'backlogs, large read-ahead': ofDisk('ahead', '1 ms, large read-ahead'),
     'beside a backlog': figures.table(['p99', 'with the catch-up', 'without'], beside),
+    'waits beside a backlog': waitsTable(figures, labelsOf('Agena, no catch-up')),
     'paced backlog': sideBySide(figures, 'p99', labelsOf('RocketMQ', 'backlog-paced'), SIDES, [
       'p99Us',
     ]),
     'backlog machine': `\`\`\`text\n${formatMachine(results.machine)}\n\`\`\``,
   }
+}
+
+/** Shows which resource a catch-up takes from live traffic. */
+function waitsTable(figures: Figures, labels: Labels): string {
+  const names = ['idleCores', 'loopWaitPercent', 'diskWriteUs', 'diskFlushUs'] as const
+  const lines = linesOf(labels, (id) => {
+    const cellOf = (name: MetricName): string =>
+      `${figures.of(id, 'Agena, no catch-up', name)} → ${figures.of(id, 'Agena', name)}`
+    return figures.of(id, 'Agena', 'diskFlushUs') === '' ? [] : names.map(cellOf)
+  })
+  const headings = names.map((name) => metricOf(name).heading)
+  return figures.table(['without → with the catch-up', ...headings], lines)
 }
 
 /** The backlogs that are also compared with earlier releases, in a run of their own. */

@@ -1,8 +1,13 @@
 /** Tests the manual's tables and the targets with chosen figures. */
 import { expect, test } from 'vitest'
+import { waitsBetween } from '../../../bench/versus/backlog/host-counters.ts'
 import { metricNames } from '../../../bench/versus/metrics.ts'
 import { runTimes } from '../../../bench/versus/options.ts'
-import { manualBlocks, withBlocks } from '../../../bench/versus/report/manual-blocks.ts'
+import {
+  backlogBlocks,
+  manualBlocks,
+  withBlocks,
+} from '../../../bench/versus/report/manual-blocks.ts'
 import {
   beginResults,
   ownOutcomes,
@@ -62,6 +67,27 @@ test('the usual run fills all tables, and has a row for each target', () => {
   })
   expect(Object.values(blocksOf(usual)).join()).not.toContain('Not measured')
   expect(formatTargets(usual).match(/\b(met|MISSED)\b/g)).toHaveLength(56)
+})
+
+test('the waits beside a catch-up are shown without and with it, where they were measured', () => {
+  const start = { nowMs: 1000, idleMs: 500, loopWaitMs: 70, disk: Array(17).fill(10) }
+  const after = (idleMs: number, loopWaitMs: number, writesMs: number, flushesMs: number) => {
+    const disk = Object.assign([...start.disk], { 4: 110, 7: writesMs, 15: 60, 16: flushesMs })
+    return [waitsBetween(start, { nowMs: 3000, idleMs, loopWaitMs, disk })]
+  }
+  const withoutDisk = [waitsBetween({ ...start, disk: [] }, { ...start, nowMs: 3000, disk: [] })]
+  const outcomes = [
+    outcomeOf('backlog-slow-synced', {
+      Agena: after(700, 870, 310, 110),
+      'Agena, no catch-up': after(2100, 270, 210, 60),
+    }),
+    outcomeOf('backlog-slow-live', { Agena: withoutDisk, 'Agena, no catch-up': withoutDisk }),
+  ]
+  const table = backlogBlocks(resultsOf(outcomes))['waits beside a backlog']
+  expect(table?.replaceAll(/ +/g, ' ').split('\n').slice(2)).toEqual([
+    '| 1 ms of latency: deliveries, sync flush | 0.80 → 0.10 | 10 → 40 | ' +
+      '2 ms → 3 ms | 1 ms → 2 ms |',
+  ])
 })
 
 test('a table leaves out a row until it has figures', () => {
