@@ -15,6 +15,8 @@ interface OpenFile {
  * one budget, and so do those that write.
  */
 export class DescriptorCache {
+  /** @internal Whether it has ever closed a file to make room for another. */
+  hasOverflowed = false
   readonly #files: FileSystem
   readonly #intent: OpenIntent
   readonly #countMax: number
@@ -82,8 +84,10 @@ export class DescriptorCache {
 
   #closeOldest(): boolean {
     const oldest = this.#byUse.first
-    if (oldest !== undefined) this.#close(oldest)
-    return oldest !== undefined
+    if (oldest === undefined) return false
+    this.#close(oldest)
+    this.hasOverflowed = true
+    return true
   }
 
   #close({ path, fd }: OpenFile): void {

@@ -1,12 +1,13 @@
 import { StoreError } from '../base/errors.ts'
 import { alignDown } from '../base/units.ts'
 import type { DescriptorCache } from '../file/descriptor-cache.ts'
-import { type FileSystem, writeFully } from '../file/file-system.ts'
+import { type FileSystem, readFully, writeFully } from '../file/file-system.ts'
 import type { MappedRegion } from '../file/mapped-region.ts'
 import { systemPageBytes } from '../file/posix.ts'
 import { prepareFile } from '../file/preallocator.ts'
 import { segmentPath } from '../file/store-layout.ts'
 import { addFolders, type UnsyncedFiles } from '../file/sync-files.ts'
+import { unitRecordBytes } from '../format/consume-queue-format.ts'
 import type { BuiltCounts, QueueKey } from './built-counts.ts'
 import { type ConsumeQueueLocation, findUnitEnd, unitBytesOf } from './consume-queue-files.ts'
 import type { MappedPages, PageOwner } from './mapped-pages.ts'
@@ -57,6 +58,8 @@ export class UnitWriter implements PageOwner {
   /** Index after the last unit that was placed, and its value when readers were last told. */
   #unitEnd: number
   #publishedEnd: number
+  /** Index of the first unit that no checkpoint has taken. No gap follows it. */
+  #untakenFrom: number
   #staging: Buffer = NOTHING
   #stagedBytes = 0
   /** Index of the first staged unit in the queue. */
@@ -90,6 +93,7 @@ export class UnitWriter implements PageOwner {
     this.#unitBytes = unitBytesOf(location)
     this.#unitEnd = findUnitEnd(tools.files, location)
     this.#publishedEnd = this.#unitEnd
+    this.#untakenFrom = this.#unitEnd
     this.#countSlot = tools.counts.open(queue, this.#unitEnd)
   }
 
@@ -178,6 +182,8 @@ export class UnitWriter implements PageOwner {
   /** Adds the files that were written since the last call. @throws if a write of them was lost */
   takeUnsynced(unsynced: UnsyncedFiles): void {
     const { descriptors, files } = this.#tools
+    if (descriptors.hasOverflowed) this.#assertPresent(this.#untakenFrom, this.#publishedEnd)
+    this.#untakenFrom = Math.max(this.#untakenFrom, this.#publishedEnd)
     for (const path of this.#unsyncedFiles) {
       const fd = descriptors.peek(path)
       if (fd !== undefined) files.assertWritten?.(fd)
@@ -209,8 +215,35 @@ export class UnitWriter implements PageOwner {
     return this.#tools.pages.guard.allows(this.#root)
   }
 
+  /**
+   * Linux keeps the error of a write-back with the inode, which it may evict while the file is
+   * closed. The pages go with the inode, so the lost units then read as zeros.
+   */
+  #assertPresent(from: number, end: number): void {
+    const { descriptors, files } = this.#tools
+    const { directory, fileBytes } = this.#location
+    const unitBytes = this.#unitBytes
+    for (let at = from * unitBytes; at < end * unitBytes;) {
+      const position = at % fileBytes
+      const restBytes = Math.min(end * unitBytes - at, fileBytes - position)
+      const lengthBytes = Math.min(restBytes, STAGED_UNITS_MAX * unitBytes)
+      const path = segmentPath(directory, at - position)
+      at += lengthBytes
+      const fd = descriptors.get(path)
+      // Retention has deleted the file.
+      if (fd === undefined) continue
+      const units = Buffer.alloc(lengthBytes)
+      readFully(files, fd, units, { start: 0, lengthBytes, position })
+      for (let unitAt = 0; unitAt < lengthBytes; unitAt += unitBytes) {
+        if (unitRecordBytes(units, unitAt) > 0) continue
+        throw new StoreError('STORE_IO_FAILED', `the disk has lost a write to ${path}`)
+      }
+    }
+  }
+
   #stage(index: number): number {
     if (this.#stagedBytes === this.#staging.length) this.#makeRoom()
+    if (index !== this.#unitEnd) this.#untakenFrom = index
     // Only now, because the unit is placed again after that write has failed.
     this.#unitEnd = index + 1
     if (this.#stagedBytes === 0) this.#stagedFrom = index

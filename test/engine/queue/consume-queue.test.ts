@@ -147,6 +147,37 @@ describe('a consume queue', () => {
 })
 
 describe('all consume queues', () => {
+  describe('with fewer descriptors than queues', () => {
+    function overflowed(disk: MemoryDisk, offsets: number[]) {
+      const store = openStore(disk, 3)
+      for (let queueId = 0; queueId < 10; queueId += 1) {
+        for (const offset of offsets)
+          store.put(store.writer(TOPIC, 0, 1, queueId), offset, 0, 100, 0)
+      }
+      store.writeStaged()
+      return store
+    }
+
+    it('notice a unit that a closed file has lost without an error', () => {
+      const disk = new MemoryDisk()
+      const store = overflowed(disk, [0, 1, 2])
+      const fd = disk.open('/cq/T/1/00000000000000000000', 'write')
+      disk.zero(fd, CONSUME_QUEUE_UNIT_BYTES, CONSUME_QUEUE_UNIT_BYTES)
+      expect(() => store.takeUnsynced(createUnsyncedFiles(), 0)).toThrow(
+        'the disk has lost a write to /cq/T/1/',
+      )
+    })
+
+    it('take neither a skipped range nor a trimmed file for a loss', () => {
+      const disk = new MemoryDisk()
+      const store = overflowed(disk, [0, ...Array.from({ length: 50 }, (_, at) => 1000 + at)])
+      disk.unlink(`/cq/T/1/${disk.list('/cq/T/1').at(-2)}`)
+      const unsynced = createUnsyncedFiles()
+      store.takeUnsynced(unsynced, 0)
+      expect(unsynced.paths.length).toBeGreaterThan(20)
+    })
+  })
+
   it('report each file to flush once, however few files may be open', () => {
     const disk = new MemoryDisk()
     const store = openStore(disk, 3)
