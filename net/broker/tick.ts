@@ -63,7 +63,7 @@ export class Tick {
     const hasWritten = this.#hasWritten
     this.#hasWritten = false
     // 3. Replicas get the new bytes first, because sends may wait for them.
-    if (hasWritten) this.#master?.slaves.feed(log.writtenOffset)
+    if (hasWritten) this.#master?.slaves.feed()
     // 4. Waiting consumers get the messages that have become readable, from the log and before
     //    their queues are built: those of this write, or with sync flush those of the last flush.
     const { limitOffset } = store.building

@@ -9,6 +9,7 @@ import { ResponseCode } from '../../net/protocol/response-code.ts'
 import type { RemotingCommand } from '../../net/remoting/remoting-command.ts'
 import { runAgena } from '../helpers/agena-process.ts'
 import { BrokerGroup } from '../helpers/broker-group.ts'
+import { BrokerPair } from '../helpers/broker-pair.ts'
 import { HeldFlushes } from '../helpers/held-flushes.ts'
 import { popFields } from '../helpers/pop-requests.ts'
 import { asProcess } from '../helpers/replicas/process-kind.ts'
@@ -139,6 +140,29 @@ test("slaves wait for their master's flush, which may exceed slaveTimeout", asyn
   flushes.release()
   expect((await sent).code).toBe(0)
   expect(await pull('one', 15_000)).toEqual(['new'])
+})
+
+test('the slave of an ASYNC_MASTER gets a message only after its flush', async () => {
+  using flushes = new HeldFlushes()
+  await using pair = new BrokerPair()
+  await pair.start('master', asProcess({ env: flushes.env }), SMALL_FILES)
+  const slave = await pair.startSlave([...SMALL_FILES, 'slaveReadEnable=true'])
+  const send = (body: string) =>
+    pair.ask('master', SEND, sendFields('T', { i: 'WAIT\x01false\x02' }), Buffer.from(body))
+  const read = async (name: string, more = {}) =>
+    bodiesIn(await pair.ask(name, PULL, pullFields('T', more)))
+  await until(async () => (await send('old')).code === 0)
+  await until(async () => (await read('slave')).length > 0)
+
+  flushes.hold()
+  expect((await send('new')).code).toBe(0)
+  expect(await read('master', { queueOffset: 1, sysFlag: 6, suspendTimeoutMillis: 500 })).toEqual(
+    [],
+  )
+  expect(slave.store.maxQueueOffset('T', 0)).toBe(1)
+  flushes.release()
+  await until(async () => (await read('slave')).length > 1)
+  expect(await read('slave')).toEqual(['old', 'new'])
 })
 
 test.each(['release', 'fail'])('the library reads only flushed records: %s', async (end) => {

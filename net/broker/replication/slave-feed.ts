@@ -29,6 +29,8 @@ export interface SlaveFeedParts {
   readonly store: ThreadedStore
   readonly output: SharedOutput
   readonly logger: Logger
+  /** The end of the log that the slave may get. */
+  readonly sendableOffset: () => number
   /** @param reply sends bytes to the slave */
   readonly protocol: (reply: (bytes: Buffer) => void) => FeedProtocol
   /** The slave has more of the log than before. */
@@ -109,17 +111,18 @@ export class SlaveFeed implements Receiver {
     return this.#nextOffset
   }
 
-  /** Sends what is written and not sent yet, as far as the slave takes it. */
+  /** Sends what may be sent and is not sent yet, as far as the slave takes it. */
   push(): void {
     if (!this.hasReported || this.#isReading || this.#socket.destroyed) return
     const { log, status } = this.#parts.store
     // A destroyed store closes before its broker.
     if (status !== 'open') return
-    while (this.#nextOffset < log.writtenOffset && this.#output.unsentBytes < UNSENT_BYTES_MAX) {
+    const endOffset = this.#parts.sendableOffset()
+    while (this.#nextOffset < endOffset && this.#output.unsentBytes < UNSENT_BYTES_MAX) {
       const { segmentBytes } = log.segments
       const lengthBytes = Math.min(
         BODY_BYTES_MAX,
-        log.writtenOffset - this.#nextOffset,
+        endOffset - this.#nextOffset,
         segmentBytes - (this.#nextOffset % segmentBytes),
         this.#protocol.frameEnd(this.#nextOffset) - this.#nextOffset,
       )
@@ -140,7 +143,7 @@ export class SlaveFeed implements Receiver {
       }
       this.#send(span)
     }
-    this.#isHeldUp = this.#nextOffset < log.writtenOffset
+    this.#isHeldUp = this.#nextOffset < endOffset
   }
 
   /** @param nowMs by `performance.now()` */

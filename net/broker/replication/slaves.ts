@@ -10,6 +10,7 @@ import { describeError } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { clearTimeout, setTimeout } from '../../../engine/base/real-timers.ts'
 import { KIB } from '../../../engine/base/units.ts'
+import type { QueueListener } from '../../../workers/store/store.ts'
 import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { acceptPriority } from '../../remoting/accept-priority.ts'
 import { formatAddress } from '../../remoting/address.ts'
@@ -73,6 +74,12 @@ export class Slaves implements Capability, Replicas, Copies {
     this.#tables = new TableFeeds({ ...parts, onAcknowledged: () => this.confirm() })
     this.routes = this.#tables.routes
     this.#gate = new SlaveGate({ ...parts, feed: (socket) => this.#feed(socket) })
+    const listener: QueueListener = {
+      onLimitMoved: () => {
+        if (!this.areWaitedFor) this.feed()
+      },
+    }
+    parts.store.listen(listener)
   }
 
   /** The connected slaves. */
@@ -190,10 +197,10 @@ export class Slaves implements Capability, Replicas, Copies {
   }
 
   /** Sends new bytes of the log: at once if sends wait for slaves, and otherwise gathered. */
-  feed(writtenOffset: number): void {
+  feed(): void {
     if (this.#copies.isAlone(this)) this.confirm()
     if (this.#feeds.size === 0) return
-    if (this.areWaitedFor || writtenOffset - this.#pushedOffset >= GATHER_BYTES) this.#push()
+    if (this.areWaitedFor || this.#sendableOffset - this.#pushedOffset >= GATHER_BYTES) this.#push()
     else this.#timer ??= setTimeout(() => this.#push(), GATHER_MS)
   }
 
@@ -252,6 +259,15 @@ export class Slaves implements Capability, Replicas, Copies {
     await closed
   }
 
+  /**
+   * Slaves that sends wait for flush beside the master. The others get only what the master's
+   * consumers get, since they would deliver messages that the master's power loss removes.
+   */
+  get #sendableOffset(): number {
+    if (this.areWaitedFor) return this.writtenOffset
+    return Math.min(this.writtenOffset, this.#parts.store.building.limitOffset)
+  }
+
   #forgetAbsent(): void {
     this.#tables.forgetAbsent((id) => [...this.#feeds].some(({ slaveId }) => slaveId === id))
   }
@@ -273,7 +289,7 @@ export class Slaves implements Capability, Replicas, Copies {
     clearTimeout(this.#timer)
     this.#timer = undefined
     assert(this.#pushedOffset <= this.writtenOffset, 'a master keeps what it has sent')
-    this.#pushedOffset = this.writtenOffset
+    this.#pushedOffset = this.#sendableOffset
     this.#output.isHeld = true
     for (const feed of this.#feeds) feed.push()
     this.#output.flush()
@@ -285,6 +301,7 @@ export class Slaves implements Capability, Replicas, Copies {
       store,
       logger,
       output: this.#output,
+      sendableOffset: () => this.#sendableOffset,
       protocol: (reply) => this.#copies.protocol(reply),
       onReport: () => {
         this.confirm()
