@@ -292,11 +292,13 @@ export class Consumption implements MessageTarget {
 
   /** Hands messages back to a broker. The listener gets those again that no broker takes. */
   async #handBack({ context: { delayLevel }, inbox: { source }, messages }: Call): Promise<void> {
-    const kept: PulledMessage[] = []
-    for (const pulled of messages) {
-      if (!(await this.#trySendBack(pulled, delayLevel))) kept.push(withOneMoreTry(pulled))
-      else if (!source.processQueue.isDropped) source.complete([pulled])
-    }
+    // Together, so that they share a flush.
+    const handed = messages.map(async (pulled) => {
+      if (!(await this.#trySendBack(pulled, delayLevel))) return [withOneMoreTry(pulled)]
+      if (!source.processQueue.isDropped) source.complete([pulled])
+      return []
+    })
+    const kept = (await Promise.all(handed)).flat()
     if (kept.length > 0) setTimeout(() => this.add(source, kept), RETRY_HERE_MS).unref()
   }
 

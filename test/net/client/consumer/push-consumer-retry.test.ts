@@ -59,6 +59,20 @@ test.each([
   })
 })
 
+test('the messages of a batch go back together, so that they share a flush', async () => {
+  const { promise: flushed, resolve: flush } = Promise.withResolvers<void>()
+  let count = 0
+  place.peer.on(RequestCode.CONSUMER_SEND_MSG_BACK, async (request) => {
+    if (++count === 3) flush()
+    await flushed
+    return createResponse(request, 0)
+  })
+  place.append('a', 'b', 'c')
+  await place.start({ onMessage: async () => 'later', batchSizeMax: 3, persistIntervalMs: 10 })
+  await expect.poll(place.committed).toBe(3)
+  expect(place.peer.requestsOf(RequestCode.SEND_MESSAGE_V2)).toEqual([])
+})
+
 test('a listener chooses the delay', async () => {
   const taken = takeBack()
   place.append('a')
