@@ -19,6 +19,11 @@ export class TimeHistogram {
     this.#sumSeconds = new Float64Array(memory, start + this.#counts.byteLength, 1)
   }
 
+  /** @internal */
+  get count(): number {
+    return this.#counts.reduce((sum, count) => sum + count)
+  }
+
   get sumSeconds(): number {
     return this.#sumSeconds[0]!
   }

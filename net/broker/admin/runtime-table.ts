@@ -63,6 +63,8 @@ async function storeRows(store: Store): Promise<RuntimeRows> {
   return [
     ['commitLogMinOffset', isEmpty ? NOTHING_STORED : startOffset],
     ['commitLogMaxOffset', writtenOffset],
+    ['commitLogFlushCount', store.flushTimes.count],
+    ['commitLogFlushSeconds', store.flushTimes.sumSeconds.toFixed(6)],
     ['dispatchBehindBytes', Math.max(0, writtenOffset - reputOffset)],
     ['earliestMessageTimeStamp', earliestMs],
     ['remainHowManyDataToFlush', byteCountText(Math.max(0, writtenOffset - flushedOffset))],

@@ -1,5 +1,6 @@
 /** Explains a run: what limited each load, and what makes its figures less trustworthy. */
 import { SECOND_MS, US_PER_MS } from '../../../engine/base/units.ts'
+import type { FlushFigures } from './host/flush-meter.ts'
 import type { Usage } from './host/usage-meter.ts'
 import { formatValue } from './page/chart.ts'
 import type { Measurement, RunResults, Scenario } from './results.ts'
@@ -77,7 +78,25 @@ export function bottlenecksOf(results: Analysed): Bottleneck[] {
 
 function bottleneckOf(load: Load, results: Analysed): Omit<Bottleneck, 'title'> {
   const [resource, text] = limitOf(load, results)
-  return { text, remedy: REMEDIES[resource], isGenerator: resource === 'generator' }
+  const flushes = medianFlushOf(load)
+  return {
+    text: flushes === undefined ? text : `${text} ${describeFlush(flushes)}`,
+    remedy: REMEDIES[resource],
+    isGenerator: resource === 'generator',
+  }
+}
+
+/** The flushes of the round with the median duration. */
+function medianFlushOf({ rounds }: Load): FlushFigures | undefined {
+  const all = rounds.flatMap(({ flushes }) => flushes ?? [])
+  return all.toSorted((left, right) => left.durationUs - right.durationUs)[all.length >> 1]
+}
+
+function describeFlush({ durationUs, pauseUs, messageCount, disk }: FlushFigures): string {
+  const writes = disk && ` and ${disk.writeCount.toFixed(1)} writes to ${disk.device}`
+  const cost = `${formatValue('us', durationUs)}${writes ?? ''}`
+  const outside = `${formatValue('us', pauseUs)} passed between two flushes`
+  return `A flush took ${cost} for ${messageCount.toFixed(1)} messages, and ${outside}.`
 }
 
 function limitOf(
@@ -86,6 +105,12 @@ function limitOf(
 ): readonly [resource: keyof typeof REMEDIES, text: string] {
   const median = (read: (usage: Usage) => number | undefined): number =>
     medianOf(load.rounds.map(({ usage }) => read(usage) ?? 0))
+  const flushes = medianFlushOf(load)
+  const isDiskBusy = flushes === undefined || flushes.durationUs >= flushes.pauseUs
+  if (load.kind === 'serial' && flushes !== undefined) {
+    const share = percent(flushes.durationUs / (flushes.durationUs + flushes.pauseUs))
+    return [isDiskBusy ? 'flushes' : 'latency', `Latency: ${share} of each send was its flush.`]
+  }
   if (load.kind === 'serial') {
     const flush = load.isSynced ? ' and fdatasync' : ''
     return ['latency', `Latency: each send waits for a round trip${flush}.`]
@@ -131,7 +156,7 @@ function limitOf(
   }
   const waiting = `Waiting: no resource was saturated (${cores}), so threads waited for`
   if (load.rounds[0]?.diskReads !== undefined) return ['diskReads', `${waiting} the disk's reads.`]
-  if (load.isSynced) return ['flushes', `${waiting} fdatasync.`]
+  if (load.isSynced && isDiskBusy) return ['flushes', `${waiting} fdatasync.`]
   return ['concurrency', `${waiting} each other.`]
 }
 

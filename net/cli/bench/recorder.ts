@@ -10,6 +10,7 @@ import {
 import { showProgress } from '../progress.ts'
 import type { LatencySpan } from './generator/generator.ts'
 import type { GeneratorProcess } from './generator/generator-process.ts'
+import { type FlushSources, meterFlushes } from './host/flush-meter.ts'
 import { UsageMeter, type UsageSources } from './host/usage-meter.ts'
 import { formatValue } from './page/chart.ts'
 import type { Measurement, Scenario, ScenarioDescription, Second } from './results.ts'
@@ -22,6 +23,8 @@ export interface Probes extends UsageSources {
   readonly subscriptionCount: number
   /** Called every few seconds. @throws {LoadError} `LOAD_DISK_SHORT` */
   readonly checkSpace: () => Promise<unknown> | void
+  /** Of brokers with sync flush. */
+  readonly flushes?: FlushSources | undefined
   /** See {@link withoutGaps}. @default false */
   readonly isGapless?: boolean
 }
@@ -92,6 +95,8 @@ export class Recorder {
     const { isGapless = false } = probes
     // Discards the latencies since the last measurement.
     if (!isGapless) await takeLatencies(probes)
+    const flushSources = measured === 'sends' ? probes.flushes : undefined
+    const readFlushes = flushSources && (await meterFlushes(flushSources))
     const meter = new UsageMeter(probes)
     const startMs = performance.now()
     const done = work().then((figures) => ({ figures, workMs: performance.now() - startMs }))
@@ -142,6 +147,7 @@ export class Recorder {
       rejectedCount: 0,
       cpuUs: perMessage(brokerUs, messageCount),
       loopCpuUs: perMessage(loopCores && loopCores * elapsedMs * US_PER_MS, messageCount),
+      flushes: await readFlushes?.(messageCount),
       usage,
       seconds,
       ...outcome.figures,

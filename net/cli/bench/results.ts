@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { LoadError } from '../load/errors.ts'
 import type { LatencySummary, SecondP99 } from '../load/latency-log.ts'
+import type { FlushFigures } from './host/flush-meter.ts'
 import type { Host } from './host/host-description.ts'
 import type { HostLimits } from './host/host-limits.ts'
 import type { SlowPath } from './host/slow-paths.ts'
@@ -104,6 +105,8 @@ export interface Measurement {
   readonly logBytesPerSecond?: number | undefined
   /** Of a catch-up. The requests are those of the whole disk, and 0 where it has no statistics. */
   readonly diskReads?: { readonly requestsPerMessage: number; readonly bytesPerMessage: number }
+  /** Of sends with sync flush, if the brokers show their flushes. */
+  readonly flushes?: FlushFigures | undefined
   readonly usage: Usage
   readonly seconds: readonly Second[]
 }

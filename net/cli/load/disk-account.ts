@@ -1,5 +1,5 @@
 import { readFileSync, statSync } from 'node:fs'
-import { join } from 'node:path'
+import { basename, dirname, join } from 'node:path'
 import { diskFolderOf } from '../../../engine/file/block-device.ts'
 
 /** The work of a disk since the construction of a {@link DiskAccount}. */
@@ -10,9 +10,12 @@ export interface DiskFigures {
    */
   readonly flushCount: number
   readonly writtenBytes: number
+  /** Write requests. Linux counts a request that only flushes the cache, too. */
+  readonly writeCount: number
 }
 
 /** Fields of /sys/dev/block/M:N/stat. A sector there always has 512 bytes. */
+const WRITES_FIELD = 4
 const WRITTEN_SECTORS_FIELD = 6
 const FLUSHES_FIELD = 15
 const SECTOR_BYTES = 512
@@ -27,6 +30,11 @@ export class DiskAccount {
     this.#start = this.#read()
   }
 
+  /** The kernel's name of the disk, such as `nvme0n1`. */
+  get device(): string | undefined {
+    return this.#path && basename(dirname(this.#path))
+  }
+
   /** Undefined where the kernel counts nothing, such as for a folder in memory. */
   figures(): DiskFigures | undefined {
     const start = this.#start
@@ -35,6 +43,7 @@ export class DiskAccount {
     return {
       flushCount: end.flushCount - start.flushCount,
       writtenBytes: end.writtenBytes - start.writtenBytes,
+      writeCount: end.writeCount - start.writeCount,
     }
   }
 
@@ -43,7 +52,8 @@ export class DiskAccount {
     const fields = readFileSync(this.#path, 'latin1').trim().split(/\s+/)
     const flushCount = Number(fields[FLUSHES_FIELD])
     if (!Number.isInteger(flushCount)) return undefined
-    return { flushCount, writtenBytes: Number(fields[WRITTEN_SECTORS_FIELD]) * SECTOR_BYTES }
+    const writtenBytes = Number(fields[WRITTEN_SECTORS_FIELD]) * SECTOR_BYTES
+    return { flushCount, writtenBytes, writeCount: Number(fields[WRITES_FIELD]) }
   }
 }
 

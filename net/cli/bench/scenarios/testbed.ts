@@ -132,6 +132,10 @@ export async function withTestbed(
     brokerPids: own?.pids ?? options.pid,
     generatorPids: [...producers, ...consumers].map(({ pid }) => pid),
     directory,
+    flushes:
+      cluster.flush === 'sync'
+        ? { brokers: cluster.brokers, directory: own && directory }
+        : undefined,
     checkSpace: () =>
       own === undefined ? cluster.checkSpace(RESERVE_BYTES) : checkReserve(options.data),
   }

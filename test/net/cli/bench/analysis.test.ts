@@ -36,6 +36,20 @@ test.each([
   expect(bottlenecksOf(resultsOf([round], scenario))[0]?.remedy).toContain(remedy)
 })
 
+test.each([
+  ['serial', 1500, 'Latency: 75 % of each send was its flush.', 'faster fdatasync'],
+  ['serial', 125, 'Latency: 20 % of each send was its flush.', 'several sends in flight'],
+  ['saturated', 1500, 'threads waited for fdatasync.', 'faster fdatasync'],
+  ['saturated', 125, 'threads waited for each other.', 'more requests in flight'],
+] as const)('a %s load whose flushes take %i µs', (kind, durationUs, cause, advice) => {
+  const disk = { device: 'vdb', writeCount: 3 }
+  const flushes = { durationUs, pauseUs: 500, messageCount: 4, disk }
+  const [bottleneck] = bottlenecksOf(resultsOf([{ ...IDLE, flushes }], { kind, isSynced: true }))
+  expect(bottleneck?.text).toContain(cause)
+  expect(bottleneck?.text).toContain('3.0 writes to vdb for 4.0 messages, and 500 µs passed')
+  expect(bottleneck?.remedy).toContain(advice)
+})
+
 test('warns of a rate that was not reached, and of rejections', () => {
   const rounds = [{ offeredPerSecond: 2000, ratePerSecond: 1000, rejectedCount: 7 }]
   expect(warningsOf(resultsOf(rounds, { kind: 'paced' }))).toEqual([

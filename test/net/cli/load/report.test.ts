@@ -57,7 +57,7 @@ test('optional parts', () => {
     endToEnd: REPORT.latency,
     brokerCpuUsPerMessage: 4.9,
     brokerRssAnonBytes: 128 * 1024 * 1024,
-    disk: { flushCount: 123_457, writtenBytes: 20 * 1024 * 1024 },
+    disk: { flushCount: 123_457, writeCount: 0, writtenBytes: 20 * 1024 * 1024 },
     logBytes: 10 * 1024 * 1024,
     refusals: { 2: 1500 },
   })
