@@ -5,7 +5,8 @@ import type { BacklogDisk, SideShape } from './sides/side.ts'
 
 /**
  * A server, or Agena once more: with `--mix fixed`, without the row's feature or its index, with a
- * setting of `networkThreads`, or in another release.
+ * setting of `networkThreads`, or in another release. A row with sync flush can also have RocketMQ
+ * with its default.
  */
 export type Contender =
   | ServerName
@@ -15,6 +16,7 @@ export type Contender =
   | 'Agena, no threads'
   | 'Agena, 2 threads'
   | 'Agena, auto'
+  | 'RocketMQ, async flush'
   | Release
   | BacklogControl
 
@@ -39,7 +41,7 @@ export const levels = {
 
 export type Level = keyof typeof levels
 
-/** The flush mode of all contenders of a row. */
+/** The flush mode of the contenders of a row, unless a name says otherwise. */
 export function flushOf({ level }: Pick<Row, 'level'>): 'async' | 'sync' {
   return level === 'sync' ? 'sync' : 'async'
 }
@@ -161,12 +163,14 @@ export interface RowDescription {
 /** Row of the comparison. */
 export interface Row
   extends RowDescription,
-    Pick<SideShape, 'protection' | 'copies' | 'hasMetrics'> {
+    Pick<SideShape, 'protection' | 'copies' | 'hasMetrics' | 'sendDisk'> {
   readonly work: Work
   readonly contenders: readonly Contender[]
   /** The shortest run that has this row. */
   readonly run: RunName
   readonly fill?: Fill
+  /** For loads with rare work that a short round would miss. */
+  readonly durationMsMin?: number
   /** For loads that fill the disk. */
   readonly roundsMax?: number
   /** For loads that outlast the usual time limit of a round. */

@@ -15,6 +15,7 @@ import {
   type WorkOf,
 } from './row.ts'
 import {
+  durableRows,
   featureRows,
   fleetRows,
   groupRows,
@@ -77,6 +78,7 @@ const allRows: readonly Row[] = [
   ...SIZES.flatMap((bytes) => [256, KIB].map((inFlight) => producerRow(bytes, inFlight))),
   ...backlogRows,
   ...plainRows('sync'),
+  ...durableRows,
   ...grpcRows(true),
   inFlightRow,
   dueRow('timed-20k', '20,000/s', '--rate=20000 --delay=20s'),

@@ -71,10 +71,11 @@ export async function* runRows(
 
 /** The server of a contender. Controls with another load run on the broker that they control. */
 export function planOf(
-  { level, protection, copies, hasMetrics, store, work, builds }: Row,
+  { level, protection, copies, hasMetrics, sendDisk, store, work, builds }: Row,
   contender: Contender,
 ): ServerPlan {
-  if (contender === 'Redis' || contender === 'Kafka') return { name: contender }
+  if (contender === 'Redis') return { name: contender, isSynced: level === 'sync' }
+  if (contender === 'Kafka') return { name: contender }
   if (contender === 'minimal server') return { name: contender, isLogging: work.kind === 'send' }
   const plain = { name: 'Agena', flush: flushOf({ level }), store } as const
   if (contender === 'Agena, plain send' || work.kind === 'client') return plain
@@ -83,6 +84,7 @@ export function planOf(
     ...plain,
     ...(build !== undefined && { build }),
     ...(contender === 'RocketMQ' && { name: contender }),
+    ...(contender === 'RocketMQ, async flush' && { name: 'RocketMQ', flush: 'async' }),
     ...(contender === 'Agena, index off' && { isIndexed: false }),
     ...(contender === 'Agena, no threads' && { networkThreads: 0 }),
     ...(contender === 'Agena, 2 threads' && { networkThreads: 2 }),
@@ -91,6 +93,7 @@ export function planOf(
     ...(work.kind === 'backlog' && { backlogDisk: work.disk, hasGrpc: work.use === 'grpc' }),
     ...(protection && { protection }),
     ...(copies && { copies }),
+    ...(sendDisk && { sendDisk }),
     ...(hasMetrics === true && { hasMetrics }),
   }
 }
@@ -161,7 +164,9 @@ async function measureShared(
     isPaced ? PACED_WARM_UP_SHARE * options.javaWarmupMs : 0,
   )
   const isLong = row.level === 'sustained' || (work.kind === 'idle' && work.clientCount > 0)
-  const durationMs = isLong ? 2 * options.holdMs : options.durationMs
+  const durationMs = isLong
+    ? 2 * options.holdMs
+    : Math.max(options.durationMs, row.durationMsMin ?? 0)
   const isCold = earlier.length === 0 && row.warmUpShare > 0
   const firstMs = isCold
     ? Math.ceil(row.warmUpShare * warmUpMsOf(side.name, options.javaWarmupMs))

@@ -59,6 +59,43 @@ export function plainRows(level: 'async' | 'sync'): readonly Row[] {
   )
 }
 
+/** Connections × sends in flight on each. */
+export const DURABLE_SPREADS = ['1x1', '16x1', '256x1', '16x16'] as const
+const DURABLE = { level: 'sync', run: 'thorough', durationMsMin: 20_000, roundsMax: 3 } as const
+const DURABLE_DISKS = {
+  local: ['local disk', { contenders: [...BROKERS, 'RocketMQ, async flush', 'Redis'] }],
+  ext4: ['ext4, 1 ms per write', { sendDisk: 'ext4' }],
+  xfs: ['XFS, 1 ms per write', { sendDisk: 'xfs' }],
+  capped: ['ext4, 1 ms per write, 125 MB/s', { sendDisk: 'capped' }],
+} as const
+
+/** Group commit on several disks. The rounds are long enough to include the filling of blocks. */
+export const durableRows: readonly Row[] = [
+  ...(['local', 'ext4', 'xfs'] as const).flatMap((disk) => [
+    ...DURABLE_SPREADS.map((spread) => durableRow(disk, spread)),
+    durableRow(disk, '4x512', { rate: 1000 }, 'paced'),
+  ]),
+  durableRow('capped', '16x16'),
+  durableRow('capped', '16x64'),
+  durableRow('capped', '16x1', { bodyBytes: 16 * KIB }, '16k'),
+]
+
+function durableRow(
+  disk: keyof typeof DURABLE_DISKS,
+  spread: `${number}x${number}`,
+  more: Partial<SendShape> = {},
+  name: string = spread,
+): Row {
+  const [connections, inFlight] = spread.split('x').map(Number) as [number, number]
+  const [diskTitle, own] = DURABLE_DISKS[disk]
+  const load = more.rate === undefined ? `${connections} × ${inFlight}` : 'to a waiting reader'
+  const shape = { ...AWAITING, connections, inFlight, ...more }
+  return sendRow(`durable-${disk}-${name}`, `${diskTitle}: ${load}`, shape, [], {
+    ...DURABLE,
+    ...own,
+  })
+}
+
 const wordsOfTopics = (count: number) => [`--topic=Many${count}`, `--topics=${count}`, '--queues=4']
 
 export const longPollRow = sendRow(

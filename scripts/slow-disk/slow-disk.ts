@@ -1,10 +1,10 @@
 /**
  * A disk with the latency of a cloud volume, for tests and benchmarks:
  *
- *     ext4 ── loop device ── slow-file.c (FUSE) ── sparse image
+ *     ext4 or XFS ── loop device ── slow-file.c (FUSE) ── sparse image
  *
- * Up to 64 requests overlap. Unlike a cloud volume, it limits only the rates of reads, and takes
- * CPU time of this machine.
+ * Up to 64 requests overlap. Unlike a cloud volume, it limits reads and writes separately, and
+ * takes CPU time of this machine.
  */
 import { execFileSync, spawnSync } from 'node:child_process'
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
@@ -33,6 +33,12 @@ export interface SlowDiskOptions {
   readonly readLimits?: ReadLimits | undefined
   /** Added to each read, write and flush. @default 1 */
   readonly latencyMs?: number
+  /** Instead of that, for a flush. A cloud volume has no cache to flush. @default `latencyMs` */
+  readonly flushLatencyMs?: number
+  /** @default no limit */
+  readonly writtenBytesPerSecond?: number
+  /** @default ext4 */
+  readonly fileSystem?: 'ext4' | 'xfs'
   /** The device's `read_ahead_kb`. @default 128, as Linux gives an SSD */
   readonly readAheadKib?: number | undefined
   /** @default 16 */
@@ -63,15 +69,15 @@ export class SlowDisk implements Disposable {
   #formerAheadSectors: string | undefined
 
   constructor(options: SlowDiskOptions = {}) {
-    const { latencyMs = 1, gibibytes = 16, parent = tmpdir(), readLimits = UNLIMITED } = options
-    const { readAheadKib = 128 } = options
+    const { gibibytes = 16, parent = tmpdir(), readAheadKib = 128 } = options
     this.#folder = mkdtempSync(join(parent, 'agena-slow-disk-'))
     this.path = join(this.#folder, 'disk')
     try {
       const image = join(this.#folder, 'image')
       run('truncate', '-s', `${gibibytes}G`, image)
-      run('mkfs.ext4', '-q', '-m0', '-b4096', image)
-      this.#device = this.#mount(image, latencyMs, readLimits)
+      if (options.fileSystem === 'xfs') run('mkfs.xfs', '-q', image)
+      else run('mkfs.ext4', '-q', '-m0', '-b4096', image)
+      this.#device = this.#mount(image, options)
       this.#formerAheadSectors = run('blockdev', '--getra', this.#device)
       run('blockdev', '--setra', `${(readAheadKib * 1024) / SECTOR_BYTES}`, this.#device)
     } catch (error) {
@@ -96,19 +102,22 @@ export class SlowDisk implements Disposable {
   }
 
   /** Each layer is detached at once, so that the kernel removes it with the one above it. */
-  #mount(image: string, latencyMs: number, limits: ReadLimits): string {
+  #mount(image: string, options: SlowDiskOptions): string {
+    const { latencyMs = 1, flushLatencyMs = latencyMs, readLimits = UNLIMITED } = options
+    const { writtenBytesPerSecond = Number.POSITIVE_INFINITY, fileSystem } = options
     const program = join(this.#folder, 'slow-file')
     const file = join(this.#folder, 'slow-image')
     run('cc', '-O2', `-I${FUSE_HEADERS}`, '-o', program, SOURCE, '-lfuse3')
     writeFileSync(file, '')
     mkdirSync(this.path)
-    const numbers = [Math.round(latencyMs * 1_000), limits.requestsPerSecond, limits.bytesPerSecond]
-    run(program, image, file, ...numbers.map(String))
+    const latencies = [latencyMs, flushLatencyMs].map((ms) => Math.round(ms * 1_000))
+    const rates = [readLimits.requestsPerSecond, readLimits.bytesPerSecond, writtenBytesPerSecond]
+    run(program, image, file, ...[...latencies, ...rates].map(String))
     using _file = { [Symbol.dispose]: () => run('umount', '--lazy', file) }
     // Without direct I/O, a loop device makes one request at a time.
     const device = run('losetup', '--direct-io=on', '--find', '--show', file)
     using _device = { [Symbol.dispose]: () => run('losetup', '--detach', device) }
-    run('mount', '-o', 'noinit_itable', device, this.path)
+    run('mount', '-o', fileSystem === 'xfs' ? 'defaults' : 'noinit_itable', device, this.path)
     return device
   }
 }

@@ -7,6 +7,7 @@ import { type MetricName, metricOf } from '../metrics.ts'
 import { type RowOutcome, valuesOf } from '../outcome.ts'
 import type { Contender } from '../row.ts'
 import { SWEEP } from '../rows.ts'
+import { DURABLE_SPREADS } from '../send-rows.ts'
 
 type Bound = readonly ['≥' | '≤', number]
 
@@ -55,6 +56,18 @@ const TARGETS: readonly Target[] = [
     'ratePerSecond',
     ['RocketMQ', 'Agena 0.4.0', 'Agena 0.5.0'],
     ['≥', 0.9],
+  ),
+  ...durableTargets('ext4', 'Agena 0.6.0', [1.3, 3, 2, 2]),
+  ...durableTargets('local', 'RocketMQ, async flush', [1, 2, 2, 4]),
+  ...durableTargets('local', 'Redis', [1, 1.5, 1.5, 2]),
+  ...['16x16', '16x64', '16k'].map(
+    (name): Target => [
+      `durable-capped-${name}`,
+      'ratePerSecond',
+      'Agena',
+      'Agena 0.6.0',
+      ['≥', 0.9],
+    ],
   ),
   ['pop-128', 'ratePerSecond', 'Agena', 'RocketMQ', ['≥', 5]],
   ['grpc-send', 'cpuUs', 'Agena', 'Agena, plain send', ['≤', 3]],
@@ -125,6 +138,13 @@ function backlogTargets(
   return backlogRows
     .filter(({ id }) => id.startsWith(`backlog-${family}-`))
     .flatMap(({ id }) => divisors.map((divisor): Target => [id, metric, 'Agena', divisor, bound]))
+}
+
+/** @param factors for each of {@link DURABLE_SPREADS} */
+function durableTargets(disk: string, divisor: Contender, factors: readonly number[]): Target[] {
+  return DURABLE_SPREADS.map((spread, at) => {
+    return [`durable-${disk}-${spread}`, 'ratePerSecond', 'Agena', divisor, ['≥', factors[at]!]]
+  })
 }
 
 function lineOf(id: string, what: string, [sign, limit]: Bound, spread: Spread | undefined) {

@@ -19,7 +19,8 @@ import { startSide, warmUp, warmUpMsOf } from './start-side.ts'
 /** A server with its settings. Equal plans share one process. */
 export type ServerPlan =
   | ({ readonly name: SideName; readonly store: string | undefined } & SideShape)
-  | { readonly name: 'Redis' | 'Kafka' }
+  | { readonly name: 'Redis'; readonly isSynced: boolean }
+  | { readonly name: 'Kafka' }
   | { readonly name: 'minimal server'; readonly isLogging: boolean }
 
 /** A server with a larger store is replaced between two rows. In Java, that costs a warm-up. */
@@ -96,7 +97,9 @@ export class ServerSet {
       return pausedAfter(await startMinimal(directory, plan.isLogging))
     if (!('flush' in plan)) {
       options.log(`${plan.name} starts and warms up`)
-      const server = await (plan.name === 'Redis' ? startRedis : startKafka)(directory)
+      const server = await (plan.name === 'Redis'
+        ? startRedis(directory, plan.isSynced)
+        : startKafka(directory))
       const times = { warmupMs: 0, durationMs: warmUpMsOf(plan.name, options.javaWarmupMs) }
       return pausedAfter(server, measureStreams(server, STREAM_WARM_UP, times))
     }

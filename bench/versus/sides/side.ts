@@ -1,4 +1,4 @@
-import type { ReadLimits } from '../../../scripts/slow-disk/slow-disk.ts'
+import type { ReadLimits, SlowDiskOptions } from '../../../scripts/slow-disk/slow-disk.ts'
 import type { Protection, ProtectionName } from './protection.ts'
 import type { Server } from './server.ts'
 
@@ -42,6 +42,13 @@ export const LARGE_READ_AHEAD_KIB = 2_560
 /** `slow` has 1 ms of latency, and no limits. `ahead` is the same with a large read-ahead. */
 export type BacklogDisk = 'local' | 'slow' | 'ahead' | CappedDisk
 
+/** Disks with 1 ms per write, for sends with sync flush. */
+export const SEND_DISKS = {
+  ext4: {},
+  xfs: { fileSystem: 'xfs' },
+  capped: { writtenBytesPerSecond: CAPPED_DISKS['3000-iops'].bytesPerSecond },
+} as const satisfies Record<string, SlowDiskOptions>
+
 /** The settings in which brokers of the comparison differ. */
 export interface SideShape {
   readonly flush: 'async' | 'sync'
@@ -49,6 +56,8 @@ export interface SideShape {
   readonly segmentBytes?: number | undefined
   /** For backlogs. Agena hashes no segments, which would load them. */
   readonly backlogDisk?: BacklogDisk
+  /** @default the local disk */
+  readonly sendDisk?: keyof typeof SEND_DISKS
   /** Only for Agena: the folder of a built checkout. @default this one */
   readonly build?: string
   /** Whether messages can be looked up by key. @default true */

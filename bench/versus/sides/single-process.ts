@@ -11,9 +11,7 @@ import { NotInstalledError, type Server, whenListening } from './server.ts'
 const COMMAND = 'redis-server'
 const SETTINGS = {
   bind: '127.0.0.1',
-  // The durability of a broker with async flush.
   appendonly: 'yes',
-  appendfsync: 'everysec',
   // No snapshots and no rewrites, which would run in processes whose CPU time is not counted.
   save: '',
   'auto-aof-rewrite-percentage': '0',
@@ -25,10 +23,19 @@ export function redisVersion(): string | undefined {
   return / v=(\S+)/.exec(stdout ?? '')?.[1]
 }
 
-/** Starts Redis with its files in `scratch`. @throws {NotInstalledError} */
-export async function startRedis(scratch: string): Promise<Server> {
+/**
+ * Starts Redis with its files in `scratch`.
+ * @param isSynced has the durability of a broker with sync flush, instead of async flush
+ * @throws {NotInstalledError}
+ */
+export async function startRedis(scratch: string, isSynced = false): Promise<Server> {
   if (redisVersion() === undefined) throw new NotInstalledError(`no ${COMMAND} on this machine`)
-  const settings = { ...SETTINGS, dir: scratch, logfile: 'redis.log' }
+  const settings = {
+    ...SETTINGS,
+    appendfsync: isSynced ? 'always' : 'everysec',
+    dir: scratch,
+    logfile: 'redis.log',
+  }
   const words = Object.entries(settings).flatMap(([name, value]) => [`--${name}`, value])
   return start('Redis', scratch, COMMAND, [...words, '--port'])
 }

@@ -7,7 +7,11 @@ import { signerOf } from '../../../net/protocol/request-signature.ts'
 import { RemotingClient } from '../../../net/remoting/remoting-client.ts'
 import { createRequest } from '../../../net/remoting/remoting-command.ts'
 import { waitUpTo } from '../../../scripts/replicas/elections.ts'
-import { SlowDisk, whyNoSlowDisk } from '../../../scripts/slow-disk/slow-disk.ts'
+import {
+  SlowDisk,
+  type SlowDiskOptions,
+  whyNoSlowDisk,
+} from '../../../scripts/slow-disk/slow-disk.ts'
 import { fillTopics, runLoad } from '../loads/bench-command.ts'
 import type { Sample } from '../metrics.ts'
 import type { VersusOptions } from '../options.ts'
@@ -17,9 +21,9 @@ import { startJava } from './java.ts'
 import { createProtection, type Protection } from './protection.ts'
 import { NotInstalledError, type ServerName } from './server.ts'
 import {
-  type BacklogDisk,
   CAPPED_DISKS,
   LARGE_READ_AHEAD_KIB,
+  SEND_DISKS,
   type Side,
   type SideName,
   type SideShape,
@@ -46,7 +50,7 @@ export async function startSide(
   log(`${name} starts with ${JSON.stringify(shape)}`)
   const scratch = join(directory, name)
   const protection = shape.protection && createProtection(shape.protection, scratch)
-  const disk = mountDisk(shape.backlogDisk)
+  const disk = mountDisk(slowDiskOf(shape))
   const dataDirectory = join(disk?.path ?? scratch, 'store')
   const options = { ...shape, protection, dataDirectory, scratch }
   const side = await (name === 'RocketMQ' ? startJava(options, javaHeap) : startAgena(options))
@@ -56,14 +60,23 @@ export async function startSide(
   return { ...side, ...copied, kill, environment: protection?.admit(side.broker) }
 }
 
-/** Its image is in memory, so that the real disk adds nothing to the latency. */
-function mountDisk(kind: BacklogDisk = 'local'): SlowDisk | undefined {
+/** Undefined for the local disk. */
+function slowDiskOf({
+  sendDisk,
+  backlogDisk: kind = 'local',
+}: SideShape): SlowDiskOptions | undefined {
+  if (sendDisk !== undefined) return { flushLatencyMs: 0, ...SEND_DISKS[sendDisk] }
   if (kind === 'local') return undefined
+  if (kind === 'ahead') return { readAheadKib: LARGE_READ_AHEAD_KIB }
+  return kind === 'slow' ? {} : { readLimits: CAPPED_DISKS[kind] }
+}
+
+/** Its image is in memory, so that the real disk adds nothing to the latency. */
+function mountDisk(options: SlowDiskOptions | undefined): SlowDisk | undefined {
+  if (options === undefined) return undefined
   const why = whyNoSlowDisk()
   if (why !== '') throw new NotInstalledError(`no disk with latency${why}`)
-  const readLimits = kind === 'slow' || kind === 'ahead' ? undefined : CAPPED_DISKS[kind]
-  const readAheadKib = kind === 'ahead' ? LARGE_READ_AHEAD_KIB : undefined
-  const disk = new SlowDisk({ gibibytes: 64, parent: '/dev/shm', readLimits, readAheadKib })
+  const disk = new SlowDisk({ gibibytes: 64, parent: '/dev/shm', ...options })
   process.once('exit', () => disk[Symbol.dispose]())
   return disk
 }
