@@ -71,6 +71,12 @@ export interface Connection extends Peer {
   /** Offers held frames to their handler again. Must not be called from that handler. */
   retryHeld(): void
 
+  /**
+   * @internal Shows the requests behind a held one to their handlers, which can then begin slow
+   * work for all of them together. Must not be called from a handler.
+   */
+  previewHeld(): void
+
   /** Ends the connection of a peer that does not read its responses, with a warning in the log. */
   cut(code: 'REMOTING_OUTPUT_STALLED' | 'REMOTING_OVERLOADED', why: string): void
 }

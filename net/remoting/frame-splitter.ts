@@ -150,6 +150,16 @@ export class FrameSplitter {
     this.#invariants()
   }
 
+  /**
+   * Shows the held frames, which stay, until `visit` returns false.
+   * @throws {RemotingError} as {@link feed}
+   */
+  peek(visit: (frame: RawFrame) => boolean): void {
+    if (!this.#held) return
+    const reader = new FrameSplitter({ onFrame: visit }, this.frameBytesMax)
+    reader.#dispatch(this.#buffer, this.#bufferedStart, this.#bufferedEnd)
+  }
+
   /** Drops all buffered bytes. */
   release(): void {
     this.#buffer = NO_BYTES

@@ -78,6 +78,15 @@ export class RequestDispatcher {
     return true
   }
 
+  /** See {@link Connection.previewHeld}. A rejected request gets its error at its turn. */
+  preview(connection: Connection, request: RemotingCommand): void {
+    try {
+      this.#routes.route(request.code)?.preview?.(request, connection)
+    } catch (error) {
+      if (responseCodeOf(error) === undefined) throw error
+    }
+  }
+
   /** Responds to a request whose body was skipped. It is logged, since it may be one-way. */
   rejectOversized(connection: Connection, request: RemotingCommand, error: Error): void {
     const { message: remark } = error

@@ -26,6 +26,8 @@ export interface HoldingHandler {
    * @default false
    */
   readonly borrowsBody?: boolean | undefined
+  /** @internal Gets a request before its turn, see {@link Connection.previewHeld}. */
+  readonly preview?: ((request: RemotingCommand, connection: Connection) => void) | undefined
 }
 
 /** The result of a {@link HotHandler}. */

@@ -53,6 +53,8 @@ export type PauseReason = 'answers' | 'sends' | 'requests'
 const RESUME_SHARE = 0.5
 /** Longest wait for the peer to close its side after this one, in milliseconds. */
 const PEER_CLOSE_MS = 500
+/** Decoding so many requests takes about a millisecond. */
+const PREVIEWED_COUNT_MAX = 256
 
 /**
  * A connection over a TCP socket, server or client side: frames in, responses out, both in order.
@@ -269,6 +271,23 @@ export class SocketConnection
 
   retryHeld(): void {
     this.#resume(PAUSED_BY_HANDLER)
+  }
+
+  /** @internal */
+  previewHeld(): void {
+    const { received, dispatcher } = this.#host
+    let count = 0
+    try {
+      this.#splitter.peek((frame) => {
+        received.read(frame)
+        if (count > 0 && !received.isResponse) dispatcher.preview(this, received.lentCommand())
+        count += 1
+        return count < PREVIEWED_COUNT_MAX
+      })
+    } catch (error) {
+      // A malformed frame is reported at its turn.
+      if (!(error instanceof RemotingError)) this.#fail(error)
+    }
   }
 
   admit(): void {

@@ -6,6 +6,7 @@ import { parseOffsetMessageId } from '../../engine/format/message-id.ts'
 import { messagesIn } from '../../engine/format/stored-message.ts'
 import { RequestCode } from '../../net/protocol/request-code.ts'
 import { ResponseCode } from '../../net/protocol/response-code.ts'
+import { RemotingClient } from '../../net/remoting/remoting-client.ts'
 import type { RemotingCommand } from '../../net/remoting/remoting-command.ts'
 import { runAgena } from '../helpers/agena-process.ts'
 import { BrokerGroup } from '../helpers/broker-group.ts'
@@ -13,6 +14,7 @@ import { BrokerPair } from '../helpers/broker-pair.ts'
 import { HeldFlushes } from '../helpers/held-flushes.ts'
 import { popFields } from '../helpers/pop-requests.ts'
 import { asProcess } from '../helpers/replicas/process-kind.ts'
+import { requestOf } from '../helpers/request-of.ts'
 import { pullFields, sendFields } from '../helpers/running-standalone.ts'
 import { temporaryFolder } from '../helpers/temporary-folder.ts'
 import { until } from '../helpers/until.ts'
@@ -114,6 +116,39 @@ test('a change to async flush releases the messages that consumers wait for', as
   await broker.ask(RequestCode.UPDATE_BROKER_CONFIG, {}, Buffer.from('flushDiskType=ASYNC_FLUSH'))
   expect(await Promise.all([pull, light])).toEqual([['new'], ['new']])
   await broker.process.printed(/acknowledged when they are in the page cache/)
+})
+
+test('one-way sends outlast a stall in which other sends are rejected', async () => {
+  const limits = ['sendBytesWaitingMax=1048576', 'waitTimeMillsInSendQueue=100']
+  const { broker, flushes, send } = await heldBroker(limits)
+  await using client = new RemotingClient()
+  const bodies = Array.from({ length: 40 }, (_, at) => `${at} `.padEnd(50_000, 'x'))
+  flushes.hold()
+  for (const body of bodies) {
+    await client.invokeOneway(broker.address, requestOf(SEND, sendFields('T'), Buffer.from(body)))
+  }
+  // The connection is read on, so this follows all of them.
+  await client.invoke(broker.address, requestOf(PULL, pullFields('T')), 30_000)
+  expect(await broker.endOf('T', 0)).toBeLessThan(bodies.length)
+  flushes.release()
+  await until(async () => (await broker.endOf('T', 0)) > bodies.length)
+  expect((await send('last')).code).toBe(0)
+  const stored = await broker.readAll('T', 0)
+  expect(stored.map(({ body }) => body.toString())).toEqual(['old', ...bodies, 'last'])
+})
+
+test('an overdue flush rejects the sends that would wait for it', async () => {
+  const { broker, flushes, send } = await heldBroker(['syncFlushTimeout=1000'])
+  flushes.hold()
+  expect((await send('late')).code).toBe(ResponseCode.FLUSH_DISK_TIMEOUT)
+  await broker.process.printed(/the disk stalls: a flush of the log/)
+  const { code, remark } = await send('rejected')
+  expect([code, remark]).toEqual([ResponseCode.SYSTEM_BUSY, expect.stringContaining('stalls')])
+  expect((await send('unawaited', UNAWAITED)).code).toBe(0)
+  flushes.release()
+  await until(async () => (await send('new')).code === 0)
+  const stored = await broker.readAll('T', 0)
+  expect(stored.map(({ body }) => body.toString())).toEqual(['old', 'late', 'unawaited', 'new'])
 })
 
 test("slaves wait for their master's flush, which may exceed slaveTimeout", async () => {

@@ -25,6 +25,12 @@ export class DiskStalls {
     this.#parts = parts
   }
 
+  /** Whether the present flush has exceeded `syncFlushTimeout`. It is cheap enough for each send. */
+  get isOverdue(): boolean {
+    const { state, config } = this.#parts
+    return this.#stall !== undefined && state.flushingMs > config().syncFlushTimeoutMs
+  }
+
   /** Call it when a flush is requested. It watches until no request is left. */
   watch(): void {
     this.#timer ??= setTimeout(() => this.#check(), CHECK_MS).unref()
@@ -39,6 +45,7 @@ export class DiskStalls {
 
   close(): void {
     clearTimeout(this.#timer)
+    this.#stall = undefined
   }
 
   #check(): void {

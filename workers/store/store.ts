@@ -193,6 +193,8 @@ interface Progress {
   readonly isBuilding: boolean
   /** False once the flush thread has failed. */
   readonly isFlushing: boolean
+  /** Whether the present flush has taken longer than `syncFlushTimeout`. */
+  readonly isFlushOverdue: boolean
   /** Why the store is unfit for a master: appends fail, or a flush is overdue. */
   readonly obstacle: StoreError | undefined
   /** When a read last met a corrupt record. */

@@ -309,6 +309,11 @@ export class ThreadedStore extends Lifecycle {
     return new StoreError('STORE_NOT_READY', message)
   }
 
+  /** @internal See {@link DiskStalls.isOverdue}. */
+  get isFlushOverdue(): boolean {
+    return this.#stalls.isOverdue
+  }
+
   unref(): void {
     this.#threads.unref()
   }

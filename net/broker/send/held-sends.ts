@@ -53,23 +53,29 @@ export class HeldSends {
    * @throws {BrokerError} SYSTEM_BUSY when the peer has waited too long
    */
   hold(peer: Peer, sender: HeldSender, why: () => string): void {
-    this.#checkWait(peer, why)
-    this.#senders.set(peer, sender)
-    this.#watchTime()
+    if (!this.holdUnlessOverdue(peer, sender)) this.#reject(peer, why)
   }
 
-  #checkWait(peer: Peer, why: () => string): void {
-    const { config, log } = this.#parts
+  /** Like {@link hold}. @returns false instead of throwing */
+  holdUnlessOverdue(peer: Peer, sender: HeldSender): boolean {
+    const { brokerFastFailureEnable, waitTimeInSendQueueMs } = this.#parts.config
     const nowMs = performance.now()
     const state = connectionState(peer)
-    const { brokerFastFailureEnable, waitTimeInSendQueueMs } = config
     // The time starts again for a connection that was refused and then sent nothing for a while.
     // A late retry is no such silence: an overloaded broker would never refuse anything.
     const wasSilent = peer !== this.#retried && nowMs - state.heldNotedMs > waitTimeInSendQueueMs
     if (state.heldSinceMs === 0 || wasSilent) state.heldSinceMs = nowMs
     state.heldNotedMs = nowMs
-    const waitedMs = Math.floor(nowMs - state.heldSinceMs)
-    if (!brokerFastFailureEnable || waitedMs < waitTimeInSendQueueMs) return
+    if (brokerFastFailureEnable && nowMs - state.heldSinceMs >= waitTimeInSendQueueMs) return false
+    this.#senders.set(peer, sender)
+    this.#watchTime()
+    return true
+  }
+
+  #reject(peer: Peer, why: () => string): never {
+    const { log } = this.#parts
+    const { heldNotedMs, heldSinceMs } = connectionState(peer)
+    const waitedMs = Math.floor(heldNotedMs - heldSinceMs)
     const cause = why()
     log.warn('SYSTEM_BUSY', `sends are rejected, ${peer.remoteAddress} first: ${cause}`)
     // Begin with Java's text, because people search their logs for it.

@@ -1,7 +1,8 @@
 /**
- * One-way sends that wait for a rate limit. They have no response that could be delayed, and a
- * rejection would lose them. So they wait in memory, in their order, while their connection is
- * read on. Only when that memory is full is the connection paused.
+ * One-way sends that wait for a rate limit, or for the disk longer than a connection may be held.
+ * They have no response that could be delayed, and a rejection would lose them. So they wait in
+ * memory, in their order, while their connection is read on. Only when that memory is full is the
+ * connection paused.
  */
 import { LinkedList } from '../../../engine/base/linked-list.ts'
 import { clearTimeout, setImmediate, setTimeout } from '../../../engine/base/real-timers.ts'

@@ -12,7 +12,7 @@ import type { SendAcks } from './send-acks.ts'
 const CONNECTION_SHARE = 0.25
 
 export interface SendBacklogParts {
-  readonly store: Pick<Store, 'config' | 'flushedOffset' | 'log'>
+  readonly store: Pick<Store, 'config' | 'flushedOffset' | 'isFlushOverdue' | 'log'>
   readonly config: Pick<BrokerConfig, 'sendBytesWaitingMax' | 'sendThreadPoolQueueCapacity'>
   readonly acks: Pick<SendAcks, 'waiterCount' | 'waitMs'>
   readonly durability: Pick<Durability, 'isWaitedFor'>
@@ -21,6 +21,7 @@ export interface SendBacklogParts {
 export class SendBacklog {
   readonly #parts: SendBacklogParts
   #isFlushSync = false
+  #isClosed = false
   /** The flushed offset when it was last read: it may have moved since. */
   #flushedSeen: number
 
@@ -50,17 +51,33 @@ export class SendBacklog {
   isFull(waitingBytes: number, addedCount = 0, addedBytes = 0): boolean {
     const { store, config, acks, durability } = this.#parts
     if (!durability.isWaitedFor) return false
-    const { sendBytesWaitingMax: bytesMax } = config
     if (acks.waiterCount + addedCount >= config.sendThreadPoolQueueCapacity) return true
-    if (waitingBytes > bytesMax * CONNECTION_SHARE) return true
+    if (waitingBytes > config.sendBytesWaitingMax * CONNECTION_SHARE) return true
+    // A send that is stored now would time out. A rejected one can go to another broker.
+    if (this.#isFlushSync && store.isFlushOverdue) return true
+    return this.isLogFull(addedBytes)
+  }
+
+  /** The part of {@link isFull} that also applies to a send that waits for no flush. */
+  isLogFull(addedBytes = 0): boolean {
+    const { store, config } = this.#parts
+    const bytesMax = this.#isClosed ? Number.POSITIVE_INFINITY : config.sendBytesWaitingMax
     if (!this.#isFlushSync || this.bytes + addedBytes <= bytesMax) return false
     this.#flushedSeen = store.flushedOffset
     return this.bytes + addedBytes > bytesMax
   }
 
+  /** Lifts the limit of bytes, since one-way sends that still wait would be lost. */
+  close(): void {
+    this.#isClosed = true
+  }
+
   /** The reason for a SYSTEM_BUSY, with its numbers. */
   describe(nowMs: number): string {
     const { config, acks, store } = this.#parts
+    if (store.isFlushOverdue) {
+      return `the disk stalls: a flush has exceeded ${store.config.syncFlushTimeoutMs} ms (syncFlushTimeout)`
+    }
     this.#flushedSeen = store.flushedOffset
     return (
       `the disk is slow to flush: ${this.bytes} bytes wait for it, ` +

@@ -26,6 +26,7 @@ import type { BrokerConfig } from '../options/broker-options.ts'
 import { FastIntake, type FastIntakeParts } from './fast/fast-intake.ts'
 import type { FastSends } from './fast/fast-sends.ts'
 import { OnewayQueues, type OnewaySend } from './oneway-queues.ts'
+import { unwrapRolled } from './rolled-send.ts'
 import type { SendAppender } from './send-appender.ts'
 import type { SendBacklog } from './send-backlog.ts'
 import { sendChecks } from './send-checks.ts'
@@ -52,7 +53,10 @@ export interface SendParts extends Pick<FastIntakeParts, 'gate'> {
 export class SendHandler implements Capability {
   readonly routes: readonly Route<HoldingHandler>[] = SEND_CODES.map((code) => [
     code,
-    Object.assign(this.#handle.bind(this), { borrowsBody: true }),
+    Object.assign(this.#handle.bind(this), {
+      borrowsBody: true,
+      preview: this.#preview.bind(this),
+    }),
   ])
   /** For the sends of other protocols. */
   readonly operation: SendOperation
@@ -113,6 +117,7 @@ export class SendHandler implements Capability {
   }
 
   close(): void {
+    this.#parts.backlog.close()
     this.#oneways.close()
     this.operation.waits.close()
   }
@@ -136,11 +141,21 @@ export class SendHandler implements Capability {
     try {
       const obstacle = this.#parts.appender.append(request, header, connection, allowance)
       if (obstacle === undefined) return undefined
-      this.operation.waits.hold(connection, connection, obstacle)
+      const { waits } = this.operation
+      if (!isOneway(request)) waits.hold(connection, connection, obstacle)
+      else if (!waits.holdUnlessOverdue(connection, connection, obstacle)) {
+        return this.#oneways.add(tenant, { request, header, connection }) ? undefined : HELD
+      }
+      if (obstacle === 'topic') queueMicrotask(() => connection.previewHeld())
       return HELD
     } catch (error) {
       throw this.operation.failed(topic, error)
     }
+  }
+
+  /** Creates the topic of a send that waits behind another one. New topics then share a save. */
+  #preview(request: RemotingCommand, connection: Connection): void {
+    this.operation.admission.admit(unwrapRolled(sendHeaderOf(request)), connection)
   }
 
   #reject(request: RemotingCommand, connection: Connection, blocker: Limiter): undefined {
@@ -156,7 +171,9 @@ export class SendHandler implements Capability {
   #appendWaiting(send: OnewaySend, allowance: Allowance | undefined): boolean {
     const { request, header, connection } = send
     try {
-      return this.#parts.appender.append(request, header, connection, allowance) === undefined
+      const obstacle = this.#parts.appender.append(request, header, connection, allowance)
+      if (obstacle !== undefined) this.operation.waits.note(obstacle)
+      return obstacle === undefined
     } catch (error) {
       this.operation.failed(header.topic, error)
       return true

@@ -107,7 +107,7 @@ export class SendOperation {
   append(send: Send, target: SendTarget, peer: Peer, waiter: SendWaiter): Obstacle | undefined {
     const { acks, backlog, durability, store, storeHost } = this.#parts
     const { bornHost, waitingBytes } = connectionState(peer)
-    if (backlog.isFull(waitingBytes)) return 'flush'
+    if (send.waitsForSafety ? backlog.isFull(waitingBytes) : backlog.isLogFull()) return 'flush'
     this.#check(send, target)
     store.log.renewTimestamp()
     if (send.priority !== undefined) send.queueId = target.queueIdOfPriority(send.priority)

@@ -63,13 +63,23 @@ export class SendWaits implements StoreListener {
    * @throws {BrokerError} SYSTEM_BUSY when the peer has waited too long
    */
   hold(peer: Peer, sender: HeldSender, obstacle: Obstacle): void {
-    const { held, store } = this.#parts
-    const offset = store.log.appendedOffset
+    this.note(obstacle)
+    this.#parts.held.hold(peer, sender, () => this.#describe(obstacle))
+  }
+
+  /** Like {@link hold}. @returns false instead of throwing */
+  holdUnlessOverdue(peer: Peer, sender: HeldSender, obstacle: Obstacle): boolean {
+    this.note(obstacle)
+    return this.#parts.held.holdUnlessOverdue(peer, sender)
+  }
+
+  /** Begins the work that a send waits for. */
+  note(obstacle: Obstacle): void {
+    const offset = this.#parts.store.log.appendedOffset
     if (obstacle === 'segment' && offset !== this.#segmentWait.offset) {
       this.#segmentWait = { offset, sinceMs: performance.now() }
     }
     if (obstacle === 'topic') void this.#awaitTopics()
-    held.hold(peer, sender, () => this.#describe(obstacle))
   }
 
   onConfigured(): void {

@@ -49,6 +49,17 @@ function replyTo(client: SignedClient, clientId: string, topic = REPLY_TOPIC) {
   return client.ask(RequestCode.SEND_REPLY_MESSAGE_V2, fields, 'reply')
 }
 
+test('a send that waits behind a new topic creates its own only with the permission', async () => {
+  const tenant = await broker.user('tenant', 'Allow All *', 'Deny All Topic:Foreign')
+  await tenant.send('Mine', 'connects')
+  const sends = ['First', 'Foreign', 'Second'].map((topic) =>
+    tenant.ask(RequestCode.SEND_MESSAGE_V2, sendFields(topic), 'body'),
+  )
+  expect((await Promise.all(sends)).map(({ code }) => code)).toEqual([0, NO_PERMISSION, 0])
+  const { code } = await broker.root.ask(RequestCode.GET_TOPIC_CONFIG, { topic: 'Foreign' })
+  expect(code).toBe(ResponseCode.TOPIC_NOT_EXIST)
+})
+
 test.each([
   'SEND_MESSAGE',
   'SEND_MESSAGE_V2',

@@ -102,6 +102,21 @@ describe('a send', () => {
     expect(replaced).toBeLessThan(topics.length / 5)
   })
 
+  it('to new topics on one connection shares saves, and keeps its order', async () => {
+    const names = Array.from({ length: 60 }, (_, index) => `${topic}-${index % 30}`)
+    const send = (name: string) => running.ask(SEND_MESSAGE_V2, sendFields(name), Buffer.from('x'))
+    await send(topic)
+    const tables = new Set<string>()
+    const sent = names.map(async (name) => {
+      const { extFields } = await send(name)
+      tables.add(readFileSync(join(running.directory, 'config', 'topics.json'), 'utf8'))
+      return extFields.get('queueOffset')
+    })
+    expect(await Promise.all(sent)).toEqual(names.map((_, index) => (index < 30 ? '0' : '1')))
+    // In threads, the system's scheduler decides which sends arrive in time for a save.
+    if (!process.env['AGENA_NETWORK_THREADS']) expect(tables.size).toBeLessThan(5)
+  })
+
   it('to a new topic is rejected until the topic can be saved, which is logged', async () => {
     const errors: string[] = []
     const logger = { ...silentLogger, error: (message: string) => void errors.push(message) }
