@@ -81,6 +81,11 @@ export class MappingGuard {
   }
 }
 
+/** Whether a write to a block that has data needs no new block, unless files share that block. */
+export function overwritesInPlace(space: DiskSpace): boolean {
+  return checkLifetimeMs(space) !== undefined
+}
+
 /** Undefined where no check makes a mapping safe. */
 function checkLifetimeMs({ format, freeBytes, availableBytes }: DiskSpace): number | undefined {
   if (format === undefined) return 0

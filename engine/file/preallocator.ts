@@ -4,20 +4,16 @@
  * still leaves a folder that Java can open.
  */
 import { basename, dirname, join } from 'node:path'
-import { MIB } from '../base/units.ts'
 import { makeDurableDirectory } from './durable-directory.ts'
-import { type FileSystem, writeFully } from './file-system.ts'
+import type { FileSystem } from './file-system.ts'
 import { removeEmptyWorkFolder, withWorkFolder } from './work-folder.ts'
 
 /**
  * How to prepare the blocks of a new file:
  * - `sparse`: set the length only. A full disk shows when the file is written.
  * - `allocate`: reserve the blocks. A full disk shows here.
- * - `write`: reserve the blocks and fill them with zeros, so that later writes change no metadata.
  */
-export type FilePreparation = 'sparse' | 'allocate' | 'write'
-
-const ZEROS_BYTES = MIB
+export type FilePreparation = 'sparse' | 'allocate'
 
 export interface FileToPrepare {
   /** Path of the finished file. */
@@ -80,24 +76,11 @@ function makeFolder(files: FileSystem, { durable }: FileToPrepare, path: string)
 function create(files: FileSystem, path: string, file: FileToPrepare): void {
   const fd = files.open(path, 'create')
   try {
-    fill(files, fd, file)
+    if (file.preparation === 'sparse') files.setLength(fd, file.sizeBytes)
+    else files.allocate(fd, 0, file.sizeBytes, false)
     if (file.durable) files.sync(fd)
   } finally {
     files.close(fd)
-  }
-}
-
-function fill(files: FileSystem, fd: number, file: FileToPrepare): void {
-  if (file.preparation === 'sparse') {
-    files.setLength(fd, file.sizeBytes)
-    return
-  }
-  const isReserved = files.allocate(fd, 0, file.sizeBytes, false)
-  if (file.preparation === 'allocate' || !isReserved) return
-  const zeros = Buffer.alloc(Math.min(ZEROS_BYTES, file.sizeBytes))
-  for (let position = 0; position < file.sizeBytes; position += zeros.length) {
-    const lengthBytes = Math.min(zeros.length, file.sizeBytes - position)
-    writeFully(files, fd, zeros, { start: 0, lengthBytes, position })
   }
 }
 

@@ -164,3 +164,11 @@ export class QueueTails {
 function tailsOf(queues: Queues): QueueTail[] {
   return Object.values(queues) as QueueTail[]
 }
+
+/** @internal The number of messages that the last write has added to these queues. */
+export function messageCountOf(written: readonly QueueTail[]): number {
+  let count = 0
+  // A half message takes no offset, and a copied record can set a queue back.
+  for (const tail of written) count += Math.max(1, tail.nextQueueOffset - tail.writtenQueueOffset)
+  return count
+}

@@ -39,12 +39,6 @@ export interface StoreOptions {
    */
   readonly segmentBytes?: number | undefined
   /**
-   * How to prepare the next segment. `allocate` reserves its blocks. `write` also fills them with
-   * zeros: the disk writes every byte twice, but small synchronous writes are faster.
-   * @default 'allocate'
-   */
-  readonly segmentPreparation?: 'allocate' | 'write' | undefined
-  /**
    * Length of a consume queue file, in bytes, rounded up to whole units of 20.
    * @default 6_000_000 (RocketMQ `mappedFileSizeConsumeQueue`)
    */
@@ -342,7 +336,6 @@ export const STORE_DEFAULTS = Object.freeze({
   logDirectories: Object.freeze([] as string[]),
   readOnlyLogDirectories: Object.freeze([] as string[]),
   segmentBytes: GIB,
-  segmentPreparation: 'allocate',
   consumeQueueFileBytes: CONSUME_QUEUE_FILE_BYTES_DEFAULT,
   batchQueueFileBytes: BATCH_QUEUE_FILE_BYTES_DEFAULT,
   index: true,
@@ -471,7 +464,6 @@ export const STORE_BOUNDS = {
 
 const CHOICES = {
   flush: ['async', 'sync'],
-  segmentPreparation: ['allocate', 'write'],
   fileAccess: ['auto', 'native', 'portable'],
   mapping: ['shared', 'mmap-io'],
   whenFull: ['refuse', 'drop-oldest'],

@@ -5,7 +5,7 @@
  */
 import { describe, expect, it, test } from 'vitest'
 import { FAILED_SEEDS } from '../helpers/failed-seeds.ts'
-import { unlessGate } from '../helpers/rotation.ts'
+import { isGate, unlessGate } from '../helpers/rotation.ts'
 import { EventCounts } from './power-loss/event-counts.ts'
 import { plantedBugs } from './power-loss/planted-bugs.ts'
 import { type PowerLossOptions, PowerLossRun } from './power-loss/power-loss-run.ts'
@@ -13,6 +13,7 @@ import { runSeeds, seededTestTimeoutMs } from './seeded-runs.ts'
 
 const CRASHES_PER_RUN = 25
 const RUNS = 60
+const FILLED_RUNS = isGate() ? 3 : 20
 const EVENT_COUNT_MIN = 6
 /** Maximum number of runs until a planted bug is found. */
 const BUG_RUNS_MAX = 400
@@ -42,6 +43,18 @@ describe('a store that loses power again and again', () => {
   )
 })
 
+test(
+  'the filler never touches a written byte (seeded)',
+  () => {
+    const counts = new EventCounts()
+    const runs = runSeeds({ count: FILLED_RUNS, name: 'power-loss' }, (seed) => {
+      new PowerLossRun({ seed, crashes: CRASHES_PER_RUN, counts, filler: 'sound' }).run()
+    })
+    expect(counts.of('losses of power')).toBe(runs * CRASHES_PER_RUN)
+  },
+  seededTestTimeoutMs,
+)
+
 test.each(FAILED_SEEDS['power-loss'])(
   'a store recovers with seed %i, which once failed',
   (seed) => {
@@ -55,6 +68,10 @@ describe('the checker finds a store that', () => {
     expect(firstFailure({ bug }, FIRST_SEEDS[name])).toBeInstanceOf(Error)
   })
 
+  it('fills a page with records', () => {
+    expect(firstFailure({ filler: 'with a bug' })).toBeInstanceOf(Error)
+  })
+
   it('deletes a segment before its queues and index are on the disk', () => {
     expect(firstFailure({ isPremature: true })).toBeInstanceOf(Error)
   })
@@ -65,7 +82,7 @@ test('the checker finds nothing in a store without bugs', () => {
 })
 
 function firstFailure(
-  options: Pick<PowerLossOptions, 'bug' | 'isPremature'>,
+  options: Pick<PowerLossOptions, 'bug' | 'isPremature' | 'filler'>,
   firstSeed = 1,
 ): Error | undefined {
   const isBroken = options.bug !== undefined || options.isPremature === true

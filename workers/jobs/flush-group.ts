@@ -1,84 +1,84 @@
 import { performance } from '../../engine/base/real-timers.ts'
-import { KIB } from '../../engine/base/units.ts'
 
-/** The log's progress and the number of flush requests, as the event loop publishes them. */
-export interface WaitingSenders {
-  readonly writtenOffset: number
-  /** Number of flush requests so far. */
-  readonly flushRequests: number
+/** The senders, as the event loop publishes them. */
+export interface Senders {
+  /** Number of messages that have been written. */
+  readonly writtenCount: number
+  /** Sleeps until `writtenCount` has reached `count`, for at most `timeoutMs`. */
+  awaitCount(count: number, timeoutMs: number): void
 }
 
-/** A single sender cannot ask again until this flush completes. */
-const REQUESTS_MIN = 2
-/**
- * A smaller flush than the first serves few senders; one of the second size gains nothing from
- * more.
- */
-const BYTES_MIN = 32 * KIB
-const BYTES_MAX = 256 * KIB
-/**
- * Longest time that a flush waits for its group, and the time between two looks at whether the
- * group still grows.
- */
-const WAIT_MS = 0.6
-const LOOK_MS = 0.1
-/** After this time, the senders of the last flush are no longer expected to send together. */
-const FORGOTTEN_MS = 10
+/** On a fast disk, a longer wait than the flush still pays, since each flush takes CPU time. */
+const WAIT_MS_MIN = 0.6
+/** Senders that take longer are not just returning. */
+const WAIT_MS_MAX = 20
+/** A wait has failed if more than this share of the awaited messages is missing. */
+const MISSING_SHARE_MAX = 0.25
+/** A failed wait raises the doubt as much as two good ones lower it. */
+const DOUBT_FACTOR = 4
+const DOUBT_MAX = 64
+/** The weight of the last flush in the mean duration. */
+const LAST_WEIGHT = 1 / 8
 
 /**
- * Group commit. Senders that waited for the same flush send again at about the same time, but in
- * several ticks of the event loop. A flush for the first of them would make the others wait for a
- * second one. So if the last flush served more than one request and this one has fewer bytes, it
- * waits for more as long as more arrive.
+ * Group commit. The senders of one flush return at about the same time, but not at once. A flush
+ * for the first of them makes the others wait for a second one, and the two groups then alternate:
+ *
+ *     without a wait   | A        | B        | A        |     each sender waits for two flushes
+ *     with one         | A and B  |..| A and B  |..|
+ *
+ * So a flush waits for as many messages as the last one has released. That pays if they return
+ * within the time of a flush. Independent senders do not return, and many or distant ones take too
+ * long, so waits that fail are tried less and less often.
  */
 export class FlushGroup {
-  readonly #senders: WaitingSenders
-  readonly #pause: (milliseconds: number) => void
+  readonly #senders: Senders
   readonly #now: () => number
-  #bytes = 0
-  #requests = 0
-  #requestsSeen = 0
-  #takenMs = 0
+  /** {@link Senders.writtenCount} as far as it is flushed, and the last flush's part of that. */
+  #flushedCount: number
+  #releasedCount = 0
+  /** The group is complete at this count, and is awaited until this time. */
+  #expectedCount = 0
+  #untilMs = 0
+  #meanFlushMs = 0
+  /** The number of waits to leave out after the next one that fails, and that are left out now. */
+  #doubt = 0
+  #skipCount = 0
 
-  /** @param pause sleeps without waking or being woken by the senders */
-  constructor(senders: WaitingSenders, pause = sleepFor, now = () => performance.now()) {
+  constructor(senders: Senders, now = () => performance.now()) {
     this.#senders = senders
-    this.#pause = pause
     this.#now = now
+    this.#flushedCount = senders.writtenCount
+  }
+
+  /** Call it before a flush that was requested. */
+  await(): void {
+    const senders = this.#senders
+    const restMs = this.#untilMs - this.#now()
+    if (senders.writtenCount >= this.#expectedCount || restMs <= 0) return
+    if (this.#skipCount > 0) {
+      this.#skipCount -= 1
+      return
+    }
+    senders.awaitCount(this.#expectedCount, restMs)
+    if (this.#expectedCount - senders.writtenCount <= this.#releasedCount * MISSING_SHARE_MAX) {
+      this.#doubt >>= 1
+    } else {
+      this.#skipCount = this.#doubt
+      this.#doubt = Math.min(DOUBT_FACTOR * this.#doubt + 1, DOUBT_MAX)
+    }
   }
 
   /**
-   * Waits until about as many bytes are there as in the last flush. @returns the written offset at
-   * that time
+   * Call it before the senders hear of the flush.
+   * @param flushedCount {@link Senders.writtenCount} at its start
    */
-  await(flushedOffset: number): number {
-    const senders = this.#senders
-    let { writtenOffset } = senders
-    if (this.#requests < REQUESTS_MIN || this.#bytes < BYTES_MIN) return writtenOffset
-    const startMs = this.#now()
-    if (startMs - this.#takenMs > FORGOTTEN_MS) return writtenOffset
-    const groupOffset = flushedOffset + Math.min(this.#bytes, BYTES_MAX)
-    while (writtenOffset < groupOffset && this.#now() - startMs < WAIT_MS) {
-      this.#pause(LOOK_MS)
-      if (senders.writtenOffset === writtenOffset) break
-      writtenOffset = senders.writtenOffset
-    }
-    return writtenOffset
+  onFlushed(flushedCount: number, durationMs: number): void {
+    this.#releasedCount = flushedCount - this.#flushedCount
+    this.#flushedCount = flushedCount
+    this.#expectedCount = this.#senders.writtenCount + this.#releasedCount
+    this.#meanFlushMs += (durationMs - this.#meanFlushMs) * LAST_WEIGHT
+    const waitMs = Math.max(WAIT_MS_MIN, Math.min(durationMs, this.#meanFlushMs, WAIT_MS_MAX))
+    this.#untilMs = this.#now() + waitMs
   }
-
-  /** Notes that a flush of this many bytes starts. */
-  take(bytes: number): void {
-    const requests = this.#senders.flushRequests
-    this.#bytes = bytes
-    this.#requests = requests - this.#requestsSeen
-    this.#requestsSeen = requests
-    this.#takenMs = this.#now()
-  }
-}
-
-/** A word to sleep on; no thread ever changes it. */
-const sleepWord = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT))
-
-function sleepFor(milliseconds: number): void {
-  Atomics.wait(sleepWord, 0, 0, milliseconds)
 }

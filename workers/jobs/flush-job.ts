@@ -86,20 +86,19 @@ class FlushLoop {
     for (;;) {
       const tick = state.tick('FLUSH')
       if (state.settingsCount !== this.#settingsCount) this.#takeSettings()
-      const timestampMs = state.writtenTimestampMs
       const isStopping = state.stopStage >= StopStage.FLUSH
       const isWanted = state.flushWantedOffset > flusher.flushedOffset
-      const isGroupAwaited = isWanted && !isStopping && !this.#isOnEventLoop
-      const offset = isGroupAwaited ? group.await(flusher.flushedOffset) : state.writtenOffset
+      if (isWanted && !isStopping && !this.#isOnEventLoop) group.await()
+      const { writtenTimestampMs: timestampMs, writtenCount, writtenOffset: offset } = state
       const isFlushing = isWanted || isStopping || this.#isDue(offset)
       state.setFlushing(true)
       if (isFlushing) {
-        group.take(offset - flusher.flushedOffset)
         const beganMs = performance.now()
         if (this.#isOnEventLoop) yield* this.#flushInPool(offset)
         else flusher.flushStep(offset)
         this.#lastFlushMs = performance.now()
         state.flushTimes.record(this.#lastFlushMs - beganMs)
+        group.onFlushed(writtenCount, this.#lastFlushMs - beganMs)
         if (this.#hasReaders) this.#writeMark(offset)
         state.publishFlushed(offset, timestampMs)
       } else if (!this.#isOnEventLoop) {

@@ -292,7 +292,7 @@ export class Housekeeping {
           const lack =
             this.fillReserve() ?? lackOfRoom(this.#config, files.space(folder), wantedBytes)
           if (lack !== undefined) throw lack
-          prepareFile(files, { ...file, preparation: this.#config.segmentPreparation })
+          prepareFile(files, { ...file, preparation: 'allocate' })
         }
       }
       this.#post({ kind: 'prepared', startOffset })

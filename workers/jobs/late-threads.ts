@@ -40,8 +40,7 @@ export function startJobs(state: SharedState, setup: Setup, launch: WorkerLaunch
     (hasLargeFiles(setup) ? setup.hasReaders === true : isShared) &&
     !(isShared && hasSharedThreads()) &&
     !setup.wasAborted &&
-    setup.redoFromOffset === setup.endOffset &&
-    setup.config.segmentPreparation !== 'write'
+    setup.redoFromOffset === setup.endOffset
   return isLight ? new LateThreads(state, setup, launch) : new StoreThreads(state, setup, launch)
 }
 

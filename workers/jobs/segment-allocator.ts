@@ -64,12 +64,10 @@ export class SegmentAllocator {
   }
 
   /** Requests or defers the segment after the current one, when the store opens. */
-  start(current: LogSegment, { segmentPreparation }: StoreConfig, awaitsWrite = false): void {
+  start(current: LogSegment, awaitsWrite = false): void {
     const { log } = this.#parts.store
     if (log.hasNextSegment) return
-    // Writing a segment full of zeros can take as long as filling one with messages.
-    const mayWait = current.sizeBytes >= DEFERRED_BYTES_MIN && segmentPreparation !== 'write'
-    const isSecond = mayWait && log.segments.count === 1
+    const isSecond = current.sizeBytes >= DEFERRED_BYTES_MIN && log.segments.count === 1
     const dueOffset = Math.max(
       isSecond ? current.startOffset + current.sizeBytes * FILLING_RATIO : 0,
       awaitsWrite ? log.writtenOffset + 1 : 0,

@@ -25,7 +25,7 @@ export class DiskStalls {
     this.#parts = parts
   }
 
-  /** Whether the present flush has exceeded `syncFlushTimeout`. It is cheap enough for each send. */
+  /** Whether the present flush has exceeded `syncFlushTimeout`. Cheap enough for each send. */
   get isOverdue(): boolean {
     const { state, config } = this.#parts
     return this.#stall !== undefined && state.flushingMs > config().syncFlushTimeoutMs

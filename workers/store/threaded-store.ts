@@ -12,10 +12,11 @@ import type { ColdRange } from '../../engine/file/cold-range.ts'
 import { listTopics } from '../../engine/file/folder-entries.ts'
 import type { RecordSource } from '../../engine/format/record-encoder.ts'
 import type { AppendOutcome } from '../../engine/log/append-outcome.ts'
+import { BlockFiller } from '../../engine/log/block-filler.ts'
 import type { CommitLog } from '../../engine/log/commit-log.ts'
 import type { UrgencyListener, WriteTimer } from '../../engine/log/commit-log-listener.ts'
 import { WRITE_BACK_BYTES } from '../../engine/log/log-flusher.ts'
-import type { QueueTail } from '../../engine/log/queue-tail.ts'
+import { messageCountOf, type QueueTail } from '../../engine/log/queue-tail.ts'
 import type { QueueKey } from '../../engine/queue/built-counts.ts'
 import { listConsumeQueues } from '../../engine/queue/consume-queue-store.ts'
 import type { TimeBoundary } from '../../engine/queue/queue-time-search.ts'
@@ -98,6 +99,7 @@ export class ThreadedStore extends Lifecycle {
   readonly #queries: QueryPool
   readonly #scrub: BackgroundScrub
   readonly #stalls: DiskStalls
+  readonly #filler: BlockFiller
   readonly #buildsAhead: boolean
   #flushWokenAt = 0
   /** Whether a thread has died, possibly while the store was being closed. */
@@ -144,7 +146,7 @@ export class ThreadedStore extends Lifecycle {
     // A failure is logged, and each use tries again.
     if (hasStreams(this.layout.work)) await this.useStreams(table).settled()
     reportBuild(this.#logger, this, recovered)
-    this.#allocator.start(recovered.segment, this.config, this.#threads.awaitsWrite)
+    this.#allocator.start(recovered.segment, this.#threads.awaitsWrite)
     this.retention.start()
     this.#threads.onOpened?.()
   }
@@ -187,6 +189,7 @@ export class ThreadedStore extends Lifecycle {
     const { segmentBytes } = this.log.segments
     this.building = new ReputListener(this.#state, endOffset)
     this.#flushWokenAt = endOffset
+    this.#filler = new BlockFiller(files, endOffset)
     const writable = [recovered.segment, recovered.nextSegment].filter((one) => one !== undefined)
     this.#state.start(writable, recovered)
     this.#buildsAhead = start.buildsAhead
@@ -473,7 +476,6 @@ export class ThreadedStore extends Lifecycle {
   wantFlush(offset: number): void {
     if (this.#state.flushWantedOffset >= offset) return
     this.#state.wantFlush(offset)
-    this.#state.wake('FLUSH')
     this.#stalls.watch()
     loader.expectFlushes()
   }
@@ -577,15 +579,20 @@ export class ThreadedStore extends Lifecycle {
   }
 
   #onWritten(writtenOffset: number, timestampMs: number, queues: readonly QueueTail[]): void {
+    const isSync = this.#config.flush === 'sync'
+    if (isSync) this.#filler.onWritten(this.log.segments.last!, writtenOffset)
     this.#state.publishWritten(writtenOffset, timestampMs)
-    // Also if no sender waits: readers do.
-    if (this.#config.flush === 'sync') this.wantFlush(writtenOffset)
+    if (isSync) {
+      this.#state.addWritten(messageCountOf(queues))
+      // Also if no sender waits: readers do.
+      this.wantFlush(writtenOffset)
+    }
     this.streams?.noteWritten(writtenOffset)
     this.#listeners.onWritten(writtenOffset, queues)
     this.building.onWritten(writtenOffset)
     this.#threads.onWritten?.(writtenOffset, queues)
     this.#allocator.onWritten(writtenOffset)
-    if (writtenOffset - this.#flushWokenAt >= WRITE_BACK_BYTES) {
+    if (!isSync && writtenOffset - this.#flushWokenAt >= WRITE_BACK_BYTES) {
       this.#flushWokenAt = writtenOffset
       this.#state.wake('FLUSH')
     }
@@ -644,6 +651,7 @@ export class ThreadedStore extends Lifecycle {
   #onFlushed(): void {
     if (this.status === 'open') this.#allocator.onFlushed()
     if (this.deletions.hasUnsaved) this.#state.wake('REPUT')
+    this.#filler.onFlushed(this.#state.flushedOffset)
     this.building.onFlushed()
     this.#listeners.onFlushed(this.#state.flushedOffset)
   }

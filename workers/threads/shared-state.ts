@@ -11,6 +11,8 @@
  *   REPUT              reput         physical offset   queues and index are built up to here
  *   LAST_BUILT         reput         physical offset   the last record with a unit; -1 if unknown
  *   BUILD_LIMIT        event loop    physical offset   queues and index may be built up to here
+ *   WRITTEN_COUNT      event loop    count             messages that were written with sync flush
+ *   AWAITED_COUNT      flush         count             WRITTEN_COUNT for which it waits; 0 for none
  *   FLUSH_BEGAN        flush         monotonic ns      start of its work on the disk; 0 while idle
  *
  *   FLUSH_TICK         event loop    count             changes to wake the flush worker
@@ -19,7 +21,6 @@
  *   REPUT_SLEEPS       reput         0 or 1            the worker waits for its tick
  *   REPUT_WANTED       event loop    count             requests for a report of reput progress
  *   REPUT_IDLE         reput         0 or 1            the next write has to wake the worker
- *   FLUSH_REQUESTS     event loop    count             changes of FLUSH_WANTED
  *   STOP               event loop    StopStage         the threads that should finish and end
  *   SETTINGS           event loop    count             settings sent to the flush worker
  *   PREPARES_PAGES     event loop    0 or 1            the flush worker allocates the next pages
@@ -46,6 +47,8 @@ const Offsets = {
   LAST_BUILT: 6,
   BUILD_LIMIT: 7,
   FLUSH_BEGAN: 8,
+  WRITTEN_COUNT: 9,
+  AWAITED_COUNT: 10,
 } as const
 const OFFSET_COUNT = Object.keys(Offsets).length
 
@@ -56,10 +59,9 @@ const Words = {
   REPUT_SLEEPS: 3,
   REPUT_WANTED: 4,
   REPUT_IDLE: 5,
-  FLUSH_REQUESTS: 6,
-  STOP: 7,
-  SETTINGS: 8,
-  PREPARES_PAGES: 9,
+  STOP: 6,
+  SETTINGS: 7,
+  PREPARES_PAGES: 8,
 } as const
 const SEGMENT_FDS = Object.keys(Words).length
 /** Larger than the number of segments that can wait for their last flush at the same time. */
@@ -144,8 +146,9 @@ export class SharedState {
     return Atomics.load(this.#words, Words.REPUT_WANTED)
   }
 
-  get flushRequests(): number {
-    return Atomics.load(this.#words, Words.FLUSH_REQUESTS)
+  /** @internal */
+  get writtenCount(): number {
+    return this.#offset(Offsets.WRITTEN_COUNT)
   }
 
   /** @internal */
@@ -189,7 +192,23 @@ export class SharedState {
   /** For the event loop: requests a flush of the log up to `offset`. */
   wantFlush(offset: number): void {
     Atomics.store(this.#offsets, Offsets.FLUSH_WANTED, BigInt(offset))
-    Atomics.add(this.#words, Words.FLUSH_REQUESTS, 1)
+    if (this.writtenCount >= this.#offset(Offsets.AWAITED_COUNT)) this.wake('FLUSH')
+  }
+
+  /** @internal For the event loop, between {@link publishWritten} and {@link wantFlush}. */
+  addWritten(messageCount: number): void {
+    Atomics.add(this.#offsets, Offsets.WRITTEN_COUNT, BigInt(messageCount))
+  }
+
+  /**
+   * @internal For the flush worker: sleeps until {@link writtenCount} has reached `count`, for at
+   * most `timeoutMs`. Requests for a flush do not wake it earlier.
+   */
+  awaitCount(count: number, timeoutMs: number): void {
+    const tick = this.tick('FLUSH')
+    Atomics.store(this.#offsets, Offsets.AWAITED_COUNT, BigInt(count))
+    if (this.writtenCount < count) this.sleep('FLUSH', tick, timeoutMs)
+    Atomics.store(this.#offsets, Offsets.AWAITED_COUNT, 0n)
   }
 
   /** For the event loop: requests a report of the next progress of reput. */

@@ -76,7 +76,8 @@ export class SendBacklog {
   describe(nowMs: number): string {
     const { config, acks, store } = this.#parts
     if (store.isFlushOverdue) {
-      return `the disk stalls: a flush has exceeded ${store.config.syncFlushTimeoutMs} ms (syncFlushTimeout)`
+      const limit = `${store.config.syncFlushTimeoutMs} ms (syncFlushTimeout)`
+      return `the disk stalls: a flush has exceeded ${limit}`
     }
     this.#flushedSeen = store.flushedOffset
     return (

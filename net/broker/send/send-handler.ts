@@ -5,7 +5,7 @@
  * {@link FastSends} takes the usual sends from the receive buffer. All others are decoded and go to
  * {@link SendAppender}. Both append at once, so the sends of a connection keep their order.
  */
-import { performance } from '../../../engine/base/real-timers.ts'
+import { performance, queueMicrotask } from '../../../engine/base/real-timers.ts'
 import { REQUEST_QUEUES, SEND_PATHS } from '../../metrics/series.ts'
 import type { SnapshotWriter } from '../../metrics/snapshot-writer.ts'
 import type { HealthCheck } from '../../protocol/health.ts'

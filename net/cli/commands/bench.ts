@@ -150,11 +150,6 @@ function appendCommand(): Command {
           .choices(['async', 'sync'])
           .default('async'),
       )
-      .addOption(
-        new Option('--segment-preparation <how>', 'preparation of new segments')
-          .choices(['allocate', 'write'])
-          .default('allocate'),
-      )
       .option('--segment-size <bytes>', "size of the log's files", bytesArgument, GIB)
       .option('--no-index', 'build no index of keys'),
   ).action(async (options: AppendBenchOptions) => {

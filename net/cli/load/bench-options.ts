@@ -99,7 +99,6 @@ export interface AppendBenchOptions extends MeasureOptions, MessageOptions {
   readonly inFlight: number
   readonly queues: number
   readonly flush: 'async' | 'sync'
-  readonly segmentPreparation: 'allocate' | 'write'
   /** Size of the log's files. */
   readonly segmentSize: number
   /** Whether messages can be looked up by key. */

@@ -1,5 +1,6 @@
 import { alignUp, PAGE_BYTES } from '../../../engine/base/units.ts'
 import { RECORD_MIN_BYTES } from '../../../engine/format/record-format.ts'
+import { BlockFiller } from '../../../engine/log/block-filler.ts'
 import type { BuiltFiles } from '../../../engine/store/checkpoint-keeper.ts'
 import type { StoreOptions } from '../../../engine/store/store-options.ts'
 import { MemoryDisk } from '../../helpers/memory-disk/memory-disk.ts'
@@ -37,6 +38,8 @@ export interface PowerLossOptions {
   readonly bug?: PlantedBug | undefined
   /** Another bug: deletes segments before their queues and index are on the disk. */
   readonly isPremature?: boolean | undefined
+  /** Runs the filler after some writes. With a bug, it gets an offset that is a page too low. */
+  readonly filler?: 'sound' | 'with a bug' | undefined
   /** Counts the events of several runs. */
   readonly counts?: EventCounts | undefined
   /** Called after each loss of power, before the next start. */
@@ -131,7 +134,9 @@ export class PowerLossRun {
 
   #open(): SteppedStore {
     const torn = this.#tornFiles()
-    const stepped = new SteppedStore(this.#power.files, ROOT, OPTIONS)
+    const stepped: SteppedStore = new SteppedStore(this.#power.files, ROOT, OPTIONS, {
+      onWritten: (offset) => this.#fill(stepped, offset),
+    })
     checkLog(stepped, this.#disk, this.#model)
     const { startOffset } = stepped.store.log.segments
     const lostCount = this.#model.recover({
@@ -144,6 +149,17 @@ export class PowerLossRun {
     this.#built = []
     if (this.#random.below(2) === 0) this.#check(stepped)
     return stepped
+  }
+
+  /** A new filler that has seen many flushes writes at once. */
+  #fill({ store }: SteppedStore, writtenOffset: number): void {
+    const { filler: kind } = this.#options
+    if (kind === undefined || this.#random.below(2) === 0) return
+    const segment = store.log.segments.last!
+    const filler = new BlockFiller(store.files, writtenOffset)
+    for (let count = 0; count < 100; count += 1) filler.onFlushed(writtenOffset)
+    const offset = kind === 'sound' ? writtenOffset : writtenOffset - PAGE_BYTES
+    filler.onWritten(segment, Math.max(segment.startOffset, offset))
   }
 
   #work(stepped: SteppedStore): void {

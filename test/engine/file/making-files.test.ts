@@ -50,7 +50,7 @@ function diskThatDies(atCall: number): { disk: MemoryDisk; revive: () => void } 
   }
 }
 
-describe.each(['sparse', 'allocate', 'write'] as const)('a file prepared by %s', (preparation) => {
+describe.each(['sparse', 'allocate'] as const)('a file prepared by %s', (preparation) => {
   const file = { path: FINAL, sizeBytes: SIZE, workDirectory: '/root/agena', preparation }
 
   it('has its length and contains zeros', () => {

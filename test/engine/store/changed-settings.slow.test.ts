@@ -60,7 +60,6 @@ const ROWS: { readonly [Name in keyof StoreOptions]: readonly Change[] } = {
     },
   ],
   segmentBytes: [{ options: { segmentBytes: 8192 }, rejected: 'STORE_FILE_INVALID' }],
-  segmentPreparation: [{ options: { segmentPreparation: 'write' } }],
   consumeQueueFileBytes: [40, 140, 400, 2000].map((bytes) => {
     return { options: { consumeQueueFileBytes: bytes } }
   }),

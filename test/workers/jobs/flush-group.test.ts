@@ -1,78 +1,74 @@
-/** The conditions under which a flush waits for more senders, and how long it waits. */
-import { describe, expect, it } from 'vitest'
-import { KIB } from '../../../engine/base/units.ts'
+/** Group commit with simulated senders and a simulated clock. */
+import { expect, test } from 'vitest'
 import { FlushGroup } from '../../../workers/jobs/flush-group.ts'
+import { SeededRandom } from '../../helpers/seeded-random.ts'
 
-interface Scene {
-  readonly group: FlushGroup
-  readonly senders: { writtenOffset: number; flushRequests: number }
-  /** Number of bytes written before each of the next looks. */
-  readonly looks: number[]
-  readonly state: { lookCount: number; nowMs: number }
-}
+const FLUSH_COUNT = 2000
 
-/** The last flush had this many bytes and served this many requests. */
-function afterSync(bytes: number, wishes: number): Scene {
-  const senders = { writtenOffset: 0, flushRequests: 0 }
-  const state = { lookCount: 0, nowMs: 1000 }
-  const looks: number[] = []
-  const pause = (milliseconds: number): void => {
-    state.nowMs += milliseconds
-    senders.writtenOffset += looks[state.lookCount] ?? 0
-    state.lookCount += 1
+/**
+ * @param firstMs the times of the first messages
+ * @param returnMs when the sender of a flush's nth message sends again; never by default
+ */
+function simulate(flushMs: number, firstMs: number[], returnMs?: (index: number) => number) {
+  const due = [...firstMs]
+  let [nowMs, flushedCount, waitedMs] = [0, 0, 0]
+  const senders = {
+    get writtenCount() {
+      const index = due.findIndex((atMs) => atMs > nowMs)
+      return flushedCount + (index < 0 ? due.length : index)
+    },
+    awaitCount(count: number, timeoutMs: number) {
+      const ms = Math.min(timeoutMs, (due[count - flushedCount - 1] ?? Infinity) - nowMs)
+      waitedMs += ms
+      nowMs += ms + 1e-9
+    },
   }
-  const group = new FlushGroup(senders, pause, () => state.nowMs)
-  senders.flushRequests = wishes
-  group.take(bytes)
-  senders.writtenOffset = KIB
-  senders.flushRequests += 1
-  return { group, senders, looks, state }
+  const group = new FlushGroup(senders, () => nowMs)
+  for (let round = 0; round < FLUSH_COUNT; round += 1) {
+    nowMs = Math.max(nowMs, due[0]!)
+    group.await()
+    const { length } = due.splice(0, senders.writtenCount - flushedCount)
+    flushedCount += length
+    nowMs += flushMs
+    group.onFlushed(flushedCount, flushMs)
+    if (returnMs === undefined) continue
+    due.push(...Array.from({ length }, (_, index) => nowMs + returnMs(index)))
+    due.sort((left, right) => left - right)
+  }
+  return { messagesPerFlush: flushedCount / FLUSH_COUNT, waitShare: waitedMs / nowMs }
 }
 
-describe('a flush', () => {
-  it('waits for as many bytes as the last flush had', () => {
-    const { group, looks, state } = afterSync(40 * KIB, 3)
-    looks.push(20 * KIB, 19 * KIB, KIB)
-    expect(group.await(0)).toBe(40 * KIB)
-    expect(state.lookCount).toBe(2)
-  })
+const spread = (count: number) => Array.from({ length: count }, (_, index) => index * 0.1)
 
-  it('waits only while more bytes arrive', () => {
-    const { group, looks, state } = afterSync(40 * KIB, 3)
-    looks.push(20 * KIB, 0, 20 * KIB)
-    expect(group.await(0)).toBe(21 * KIB)
-    expect(state.lookCount).toBe(2)
-  })
-
-  it('waits for a limited time, however many bytes arrive', () => {
-    const { group, looks, state } = afterSync(256 * KIB, 3)
-    looks.push(...new Array<number>(100).fill(1))
-    expect(group.await(0)).toBe(KIB + state.lookCount)
-    expect(state.nowMs - 1000).toBeLessThan(1)
-  })
-
-  it('waits for a limited number of bytes, however many the last flush had', () => {
-    const { group, looks, state } = afterSync(10_000 * KIB, 3)
-    looks.push(255 * KIB, KIB)
-    expect(group.await(0)).toBe(256 * KIB)
-    expect(state.lookCount).toBe(1)
-  })
-
-  it.each([
-    ['one turn waited for the last one', 40 * KIB, 1],
-    ['the last one had little to do', 31 * KIB, 3],
-  ])('does not wait when %s', (_, bytes, wishes) => {
-    const { group, looks, state } = afterSync(bytes, wishes)
-    looks.push(KIB)
-    expect(group.await(0)).toBe(KIB)
-    expect(state.lookCount).toBe(0)
-  })
-
-  it('does not wait for senders whose last answer was long ago', () => {
-    const { group, looks, state } = afterSync(40 * KIB, 3)
-    looks.push(KIB)
-    state.nowMs += 100
-    expect(group.await(0)).toBe(KIB)
-    expect(state.lookCount).toBe(0)
-  })
+test.each([0.2, 1.5, 10])('senders that return soon share each flush of %f ms', (flushMs) => {
+  for (const count of [2, 16]) {
+    const { messagesPerFlush } = simulate(flushMs, spread(count), (index) => 0.1 + 0.02 * index)
+    expect(messagesPerFlush).toBeGreaterThan(0.98 * count)
+  }
 })
+
+test('the wait grows with the flush', () => {
+  expect(simulate(5, spread(16), () => 3).messagesPerFlush).toBeGreaterThan(15)
+  expect(simulate(1, spread(16), () => 3).messagesPerFlush).toBeLessThan(8)
+})
+
+test('a single sender never waits', () => {
+  expect(simulate(1.5, [0], () => 0.1).waitShare).toBe(0)
+})
+
+test('senders that return late are rarely awaited (seed 1)', () => {
+  const random = new SeededRandom(1)
+  expect(simulate(1, spread(256), () => 10 + random.below(2000) / 100).waitShare).toBeLessThan(0.05)
+})
+
+test.each([0.2, 1.5])(
+  'independent senders rarely wait beside flushes of %f ms (seed 1)',
+  (flushMs) => {
+    const random = new SeededRandom(1)
+    let atMs = 0
+    const times = Array.from({ length: 10 * FLUSH_COUNT }, () => {
+      return (atMs -= Math.log(1 - random.below(1_000_000) / 1_000_000))
+    })
+    expect(simulate(flushMs, times).waitShare).toBeLessThan(0.05)
+  },
+)

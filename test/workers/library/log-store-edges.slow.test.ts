@@ -122,8 +122,10 @@ describe('a close', () => {
 
   it('waits for a segment in creation', async () => {
     using folder = temporaryFolder('close')
+    // A thread creates a segment of this size, after the first write.
+    const options = { ...SMALL, segmentBytes: 16 * 1024 * 1024 }
     for (let round = 0; round < 10; round += 1) {
-      const store = await openStore(folder.path, { ...SMALL, segmentPreparation: 'write' })
+      const store = await openStore(folder.path, options)
       await store.append({ topic: 'T', body: Buffer.alloc(30_000) })
       await store.close()
     }
@@ -140,7 +142,7 @@ describe('a close', () => {
       ...marks,
       'reserve',
     ])
-    await using store = await openStore(folder.path, SMALL)
+    await using store = await openStore(folder.path, options)
     expect((await store.read('T', 0, 0)).maxOffset).toBe(10)
   })
 })

@@ -9,8 +9,8 @@ import { Session } from './session.ts'
 
 /** `agena bench append`: the log library in this process, with a new store for each phase. */
 export async function runAppend(options: AppendBenchOptions): Promise<BenchReport> {
-  const { batch, data, flush, index, segmentPreparation, segmentSize: segmentBytes } = options
-  const settings = { flush, index, segmentPreparation, segmentBytes }
+  const { batch, data, flush, index, segmentSize: segmentBytes } = options
+  const settings = { flush, index, segmentBytes }
   mkdirSync(data, { recursive: true })
   const mix = mixShapeOf(options)
   assertFits({ ...mix, batchCount: 1 })
@@ -34,7 +34,7 @@ export async function runAppend(options: AppendBenchOptions): Promise<BenchRepor
     ...mixReport(options, mix),
     connectionCount: 0,
     inFlightCount: options.inFlight,
-    durability: `${flush} flush, segments prepared by "${segmentPreparation}"`,
+    durability: `${flush} flush`,
     ...session.report(figures),
   }
 }

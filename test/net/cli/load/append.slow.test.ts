@@ -19,7 +19,6 @@ beforeEach(() => {
     inFlight: 16,
     queues: 3,
     flush: 'async',
-    segmentPreparation: 'allocate',
     segmentSize: 1024 * 1024,
     index: false,
     count: 1000,
