@@ -66,6 +66,7 @@ import { queryRoutes } from './query/query-routes.ts'
 import { queueUnitRoutes } from './query/queue-unit-query.ts'
 import type { MasterAddresses } from './registration/registration-requests.ts'
 import { replyRoutes } from './reply/reply-routes.ts'
+import { GroupHistories } from './reset/group-histories.ts'
 import { resetRoutes } from './reset/reset-routes.ts'
 import { skipRoutes } from './reset/skip-message.ts'
 import { HoldReport } from './retention/hold-report.ts'
@@ -244,6 +245,7 @@ export class BrokerParts implements Closable {
     const isShard = sharing !== undefined
     const reused = new ReusedOffsets(context)
     const positions = new ConsumerPositions({ ...context, reused })
+    const histories = new GroupHistories({ ...context, clock: context.store.log.clock })
     const pulls = openPulls({ ...context, ...this.#reading, positions, advice: this.#advice })
     return [
       clients,
@@ -268,7 +270,8 @@ export class BrokerParts implements Closable {
       new UnsupportedTopics(context),
       new HoldReport(context),
       topicGroupRoutes(context),
-      resetRoutes({ ...context, positions, pulls: this.#polls }),
+      histories,
+      resetRoutes({ ...context, histories, positions, pulls: this.#polls }),
       assignmentRoutes(context),
       rateLimitRoutes(context),
       subscriptionRoutes({

@@ -20,6 +20,8 @@ export interface ProduceArguments {
   readonly group: string
   readonly tags?: string
   readonly keys?: string
+  readonly key: readonly string[]
+  readonly priority?: number
   readonly property: readonly (readonly [name: string, value: string])[]
   /** Delivery time, in milliseconds since 1970. */
   readonly at?: number
@@ -162,13 +164,14 @@ async function* wholeFiles(paths: readonly string[]): AsyncGenerator<Outgoing, v
 }
 
 function messageOf(options: ProduceArguments, body: Buffer | string): Message {
-  const { topic, liteTopic, tags, keys, property, at, delay, delayLevel } = options
+  const { topic, liteTopic, tags, keys, key, priority, property, at, delay, delayLevel } = options
   return {
     topic,
     liteTopic,
     body,
     tags,
-    keys: keys?.split(','),
+    keys: [...(keys?.split(',') ?? []), ...key],
+    priority,
     properties: Object.fromEntries(property),
     delayLevel,
     delayMs: delay,

@@ -16,6 +16,10 @@ export interface MoveEffect {
   readonly againCount: number
   /** Messages that the group will not get. */
   readonly skippedCount: number
+  /** False when the counts include messages that the group's filter may exclude. */
+  readonly isExact: boolean
+  /** The group's filter; null when it has none, or that is unknown. */
+  readonly filter: string | null
 }
 
 export interface MovePreview extends MoveEffect {

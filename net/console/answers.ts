@@ -45,6 +45,8 @@ export interface GroupRow {
   readonly topics: readonly string[]
   /** Age of the oldest message that waits: 0 without one, null while it is being looked up. */
   readonly behindMs: number | null
+  /** Whether the user lacks the permission to look that age up. */
+  readonly isAgeDenied?: boolean
   readonly waitingCount: number
   /** Messages a second, null until it was watched for a few seconds. */
   readonly arrivesPerSecond: number | null
@@ -130,6 +132,8 @@ export interface Now {
   readonly atMs: number
   readonly cluster: string
   readonly groupCount: number
+  /** The names of brokers without a master that reports its groups. */
+  readonly unreported: readonly string[]
   /** The worst first. */
   readonly findings: readonly Finding[]
   /** What to say without findings. */

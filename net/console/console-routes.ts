@@ -72,7 +72,7 @@ const ACTIONS: Actions = {
   ...topicActions,
 }
 /** Actions that change nothing. */
-const HARMLESS: ReadonlySet<string> = new Set(['preview-move', 'preview-skip'])
+const HARMLESS: ReadonlySet<string> = new Set(['preview-move', 'preview-skip', 'preview-undo'])
 
 export interface BesideServerOptions extends ConsoleOptions {
   /** The settings of the server, which may take encrypted connections only. */
@@ -140,18 +140,18 @@ export async function consoleRoutes(
   logger: Logger,
 ): Promise<WebRoutes> {
   const questions = Object.entries(QUESTIONS).map(([path, question]): [string, WebRoute] => {
-    const get = (request: WebRequest) =>
-      answer(sessions.workspaceOf(request), (workspace) => question(workspace, request))
+    const get = async (request: WebRequest) =>
+      answer(await sessions.workspaceOf(request), (workspace) => question(workspace, request))
     return [path, { get }]
   })
   const api: WebRoutes = {
     ...Object.fromEntries(questions),
     '/api/live': {
-      get: (request) => liveAnswer(sessions.workspaceOf(request).watch, request),
+      get: (request) => liveAnswer(sessions, request),
     },
     '/api/about': {
       get: async (request) => {
-        const workspace = sessions.workspaceOf(request)
+        const workspace = await sessions.workspaceOf(request)
         const needsUser = await sessions.needsUser(workspace)
         const names = nameServers.join(';')
         return jsonAnswer({
@@ -166,7 +166,7 @@ export async function consoleRoutes(
     '/api/do/*': {
       post: async (request) => {
         if (isReadOnly && !HARMLESS.has(request.rest)) throw readOnly()
-        return act(sessions.workspaceOf(request), request, logger)
+        return act(await sessions.workspaceOf(request), request, logger)
       },
     },
     '/api/sign-in': {
@@ -214,7 +214,8 @@ async function act(workspace: Workspace, request: WebRequest, logger: Logger) {
     if (!HARMLESS.has(rest)) logger.info(`console: ${who} ran ${what}`)
     return result
   } catch (error) {
-    logger.warn(`console: ${who} failed to run ${what}: ${describeError(error)}`)
+    if (!HARMLESS.has(rest))
+      logger.warn(`console: ${who} failed to run ${what}: ${describeError(error)}`)
     throw error
   }
 }

@@ -49,5 +49,5 @@ export interface MessageEvent {
   /** Null when nobody knows the time. */
   readonly timeMs: number | null
   readonly says: Sentence
-  readonly kind: 'done' | 'waits' | 'failed' | 'filtered'
+  readonly kind: 'done' | 'waits' | 'failed' | 'filtered' | 'skipped' | 'unknown'
 }

@@ -15,6 +15,8 @@ type RefusalErrorCode =
   | 'CONSOLE_NOT_FOUND'
   /** The name of a new topic or user is taken. Choose another, or change the existing one. */
   | 'CONSOLE_ALREADY_EXISTS'
+  /** No master provides the data. The console's overview names the outage. */
+  | 'CONSOLE_UNAVAILABLE'
   /** The console is read-only. Use `agena admin`, or start a console without `--read-only`. */
   | 'CONSOLE_READ_ONLY'
   /** A broker denied the request. Sign in as a user who has the permission. */
@@ -41,6 +43,10 @@ export function notFound<T extends Text>(text: T, ...values: Values<T>): HttpErr
 
 export function alreadyExists<T extends Text>(text: T, ...values: Values<T>): HttpError {
   return new Refusal(409, 'CONSOLE_ALREADY_EXISTS', () => t(text, ...values))
+}
+
+export function unavailable<T extends Text>(text: T, ...values: Values<T>): HttpError {
+  return new Refusal(503, 'CONSOLE_UNAVAILABLE', () => t(text, ...values))
 }
 
 export function readOnly(): HttpError {

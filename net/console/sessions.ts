@@ -5,7 +5,7 @@
 import { randomBytes } from 'node:crypto'
 import type { Closable } from '../../engine/base/lifecycle.ts'
 import type { Logger } from '../../engine/base/logger.ts'
-import { performance, setTimeout } from '../../engine/base/real-timers.ts'
+import { setTimeout } from '../../engine/base/real-timers.ts'
 import { isError } from '../../engine/base/realms.ts'
 import { ClientError } from '../client/admin/index.ts'
 import { ResponseCode } from '../protocol/response-code.ts'
@@ -13,14 +13,9 @@ import { HttpError } from '../web/errors.ts'
 import type { WebRequest } from '../web/routes.ts'
 import type { Input } from './input.ts'
 import { invalid } from './refusals.ts'
+import { SESSION_SECONDS, Session } from './session.ts'
 import { type ClusterOptions, Workspace } from './workspace.ts'
 
-interface Session {
-  readonly workspace: Workspace
-  readonly endMs: number
-}
-
-const SESSION_SECONDS = 12 * 3600
 const TOKEN_BYTES = 32
 const SESSIONS_MAX = 200
 /** Slows down whoever tries passwords. */
@@ -29,24 +24,29 @@ const REFUSAL_MS = 1_000
 export class Sessions implements Closable {
   readonly #options: ClusterOptions
   readonly #logger: Logger
-  readonly #shared: Workspace
+  /** That of all visitors who have not signed in. */
+  readonly shared: Workspace
   readonly #sessions = new Map<string, Session>()
 
   constructor(options: ClusterOptions, logger: Logger) {
     this.#options = options
     this.#logger = logger
-    this.#shared = new Workspace(options, logger)
+    this.shared = new Workspace(options, logger)
   }
 
-  workspaceOf(request: Pick<WebRequest, 'headers'>): Workspace {
+  /** The session of a request, unless it has ended. */
+  async sessionOf(request: Pick<WebRequest, 'headers'>): Promise<Session | undefined> {
     const session = this.#sessions.get(tokenIn(request))
-    return session !== undefined && session.endMs > performance.now()
-      ? session.workspace
-      : this.#shared
+    await session?.verify()
+    return session?.hasEnded === false ? session : undefined
+  }
+
+  async workspaceOf(request: Pick<WebRequest, 'headers'>): Promise<Workspace> {
+    return (await this.sessionOf(request))?.workspace ?? this.shared
   }
 
   /** Whether brokers refuse requests of this workspace because they have no user. */
-  async needsUser({ admin, user }: Workspace = this.#shared): Promise<boolean> {
+  async needsUser({ admin, user }: Workspace = this.shared): Promise<boolean> {
     if (user !== '') return false
     try {
       const [broker] = await admin.brokers.list()
@@ -63,19 +63,18 @@ export class Sessions implements Closable {
       throw invalid('This console uses fixed credentials.')
     }
     const credentials = { accessKey: input.text('name'), secretKey: input.text('password') }
-    const workspace = new Workspace({ ...this.#options, credentials }, this.#logger)
+    const session = new Session(new Workspace({ ...this.#options, credentials }, this.#logger))
     try {
-      const [broker] = await workspace.admin.masters()
-      if (broker !== undefined) await workspace.admin.brokers.runtime(broker)
+      await session.authenticate()
     } catch (error) {
-      await workspace.close()
+      await session.end()
       await new Promise((resolve) => setTimeout(resolve, REFUSAL_MS))
       const message = isError(error) ? error.message : String(error)
       throw new HttpError(403, 'CONSOLE_NOT_ALLOWED', message, { cause: error })
     }
     await this.#forgetOld()
     const token = randomBytes(TOKEN_BYTES).toString('base64url')
-    this.#sessions.set(token, { workspace, endMs: performance.now() + SESSION_SECONDS * 1000 })
+    this.#sessions.set(token, session)
     return cookie(request, token, SESSION_SECONDS)
   }
 
@@ -84,21 +83,21 @@ export class Sessions implements Closable {
     const token = tokenIn(request)
     const session = this.#sessions.get(token)
     this.#sessions.delete(token)
-    await session?.workspace.close()
+    await session?.end()
     return cookie(request, '', 0)
   }
 
   async close(): Promise<void> {
-    const all = [this.#shared, ...[...this.#sessions.values()].map(({ workspace }) => workspace)]
+    const all = [...this.#sessions.values()]
     this.#sessions.clear()
-    await Promise.all(all.map((workspace) => workspace.close()))
+    await Promise.all([this.shared.close(), ...all.map((session) => session.end())])
   }
 
   async #forgetOld(): Promise<void> {
-    for (const [token, { endMs, workspace }] of this.#sessions) {
-      if (endMs > performance.now() && this.#sessions.size < SESSIONS_MAX) continue
+    for (const [token, session] of this.#sessions) {
+      if (!session.hasEnded && this.#sessions.size < SESSIONS_MAX) continue
       this.#sessions.delete(token)
-      await workspace.close()
+      await session.end()
     }
   }
 }

@@ -14,6 +14,8 @@ export interface TopicRow {
 }
 
 export interface TopicDetail extends TopicRow {
+  /** `queueCount` is that of the write queues. */
+  readonly readQueueCount: number
   readonly receivedPerSecond: number
   /** The attribute `reserve.time`, and its duration; empty and 0 without a retention of its own. */
   readonly reserveTime: string
@@ -29,6 +31,8 @@ export interface TopicDetail extends TopicRow {
 export interface TopicQueueRow {
   readonly brokerName: string
   readonly queueId: number
+  /** Whether producers send to it. */
+  readonly isWritable: boolean
   readonly first: number
   readonly end: number
   /** Store time of the last message; 0 without one. */

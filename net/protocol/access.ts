@@ -59,3 +59,6 @@ export const AclInfo = object({
 })
 export type AclInfo = ShapeOf<typeof AclInfo>
 export const AclInfos = list(AclInfo)
+
+/** A row of Agena's runtime table that changes when its reader gets a new account or password. */
+export const CREDENTIALS_ID_ROW = 'credentialsId'

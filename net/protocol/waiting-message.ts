@@ -18,6 +18,8 @@ export const ListWaitingMessagesRequestHeader = {
   maxNum: withDefault('int32', 100),
   /** `next` of the answer before. */
   position: optional('string'),
+  /** Whether to name the cancelled messages with the key, too. */
+  withCancelled: optional('boolean'),
 } as const
 export type ListWaitingMessagesRequestHeader = HeaderOf<typeof ListWaitingMessagesRequestHeader>
 
@@ -42,6 +44,8 @@ export const WaitingMessages = object({
   messages: list(WaitingMessage),
   /** Where to go on; missing at the end. */
   next: optionalMember(text),
+  /** Only for `withCancelled`. */
+  cancelled: optionalMember(list(WaitingMessage)),
 })
 
 export const CancelWaitingMessageRequestHeader = {

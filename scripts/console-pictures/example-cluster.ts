@@ -87,6 +87,7 @@ function replica(brokerId: number): BrokerRow {
 
 const now: Now = {
   atMs: NOW_MS,
+  unreported: [],
   cluster: 'shop',
   groupCount: 46,
   findings: [
@@ -210,6 +211,8 @@ export const movePreview: MovePreview = {
   }),
   againCount: 41_680,
   skippedCount: 0,
+  isExact: true,
+  filter: null,
   command: 'agena admin resetOffsetByTime -n 10.0.0.1:9876 -g billing -t Orders -s 1803909600000',
 }
 

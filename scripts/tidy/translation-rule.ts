@@ -14,7 +14,8 @@ const SERVER_SOURCE = /^(engine|workers|net(?!\/console\/))\/.*\.ts$/
 const ENGLISH_FILES = /\/(exposure|console-routes|static-files|main)\.tsx?$/
 
 /** Calls whose texts are translated, or logged. */
-const CALLS = /^(t|sentence|filled|counted|invalid|notFound|alreadyExists|[\w.#]*logger\.\w+)$/
+const CALLS =
+  /^(t|sentence|filled|counted|invalid|notFound|alreadyExists|unavailable|[\w.#]*logger\.\w+)$/
 /** Members and attributes whose values nobody reads as text. */
 const HIDDEN_MEMBERS = /^(class|key|noun)$/
 /** Members and attributes in which even a single word is a text. */

@@ -207,6 +207,16 @@ export class AccessGuard {
     return this.#isEnforced ? undefined : record
   }
 
+  /** Tells of which topics the response to a request may name messages, such as in a list. */
+  readableTopics(request: RemotingCommand, connection: Peer): (topic: string) => boolean {
+    const name = nameIn(request)
+    if (!this.#isEnforced || !this.#isLimited(name, request.code)) return () => true
+    const known = new Map<string, boolean>()
+    const mayRead = (topic: string): boolean =>
+      this.#denialOf(name, [needToRead(topic)], connection) === undefined
+    return (topic) => known.getOrInsertComputed(topic, mayRead)
+  }
+
   /**
    * Checks a request that changes the message at an offset. The topic in the request may be another
    * one than that of the message.

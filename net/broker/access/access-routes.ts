@@ -1,4 +1,5 @@
 /** The requests of `mqadmin createUser`, `createAcl` and so on (AdminBrokerProcessor). */
+import { randomUUID } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
 import {
   AclInfo,
@@ -114,12 +115,13 @@ function putUser(tables: AccessTables, request: RemotingCommand, isNew: boolean)
     ...withoutGaps(given),
     username: name,
   })
-  if (isNew && known !== undefined && isDeepStrictEqual(known, user)) return
+  if (isNew && known !== undefined && isDeepStrictEqual(infoOf(known), infoOf(user))) return
   if (isNew && known !== undefined) throw failed(`user ${name} already exists`)
   if (!isNew && known === undefined) throw failed(`user ${name} does not exist`)
   assertMayChange(tables, request, [known, user])
   if (!isAdministrator(user)) assertNotLastAdministrator(tables, name)
-  tables.putUser(user)
+  const credentialsId = known?.password === user.password ? known.credentialsId : randomUUID()
+  tables.putUser({ ...user, credentialsId })
 }
 
 function withoutGaps(info: UserInfo): Partial<UserInfo> {

@@ -31,6 +31,12 @@ export interface AccessUser {
   readonly password: string
   readonly type: 'Super' | 'Normal'
   readonly status: 'enable' | 'disable'
+  /**
+   * New for a new user and for a new password, even if they equal earlier ones, so that sessions
+   * end with them. Users from settings, imports and earlier releases have none.
+   * @internal
+   */
+  readonly credentialsId?: string | undefined
 }
 
 interface SavedPolicies extends Policies {
@@ -50,7 +56,13 @@ const entries = list(
 
 export const SavedAccess: JsonShape<SavedAccess> = object<SavedAccess>({
   users: list(
-    object({ name: text, password: text, type: text, status: text }) as JsonShape<AccessUser>,
+    object({
+      name: text,
+      password: text,
+      type: text,
+      status: text,
+      credentialsId: optional(text),
+    }) as JsonShape<AccessUser>,
   ),
   policies: list(object({ subject: text, custom: entries, defaults: entries })),
   wasUsed: optional(boolean),

@@ -15,7 +15,7 @@ import {
 } from './access-tables.ts'
 import { NO_POLICIES, type Policies } from './decision.ts'
 
-const USER_MEMBERS = ['name', 'password', 'type', 'status']
+const USER_MEMBERS = ['name', 'password', 'type', 'status', 'credentialsId']
 const ACL_MEMBERS = ['custom', 'defaults', 'resource', 'actions', 'sourceIps', 'decision']
 
 /** By `User:NAME` and `Acl:NAME`. */

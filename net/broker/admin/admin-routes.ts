@@ -1,4 +1,6 @@
 /** Requests of admin tools about the broker as a whole (AdminBrokerProcessor). */
+
+import { CREDENTIALS_ID_ROW } from '../../protocol/access.ts'
 import {
   GetConsumeStatsInBrokerRequestHeader,
   QueryConsumeTimeSpanBody,
@@ -15,7 +17,9 @@ import {
   GetTopicStatsInfoRequestHeader,
   TopicStatsTable,
 } from '../../protocol/topic-stats.ts'
+import type { Peer } from '../../remoting/peer.ts'
 import { createResponse, type RemotingCommand } from '../../remoting/remoting-command.ts'
+import { connectionState } from '../base/connection-state.ts'
 import type { Route } from '../base/routes.ts'
 import type { RuntimeRows } from '../base/runtime-rows.ts'
 import { cleaningRoutes } from './cleaning-routes.ts'
@@ -31,7 +35,10 @@ export interface AdminRouteParts extends ConsumeStatsParts {
 
 export function adminRoutes(parts: AdminRouteParts): readonly Route[] {
   return [
-    [RequestCode.GET_BROKER_RUNTIME_INFO, (request) => showRuntime(parts, request)],
+    [
+      RequestCode.GET_BROKER_RUNTIME_INFO,
+      (request, connection) => showRuntime(parts, request, connection),
+    ],
     [RequestCode.GET_TOPIC_STATS_INFO, (request) => showTopic(parts, request)],
     [RequestCode.GET_CONSUME_STATS, (request) => showGroup(parts, request)],
     [RequestCode.GET_BROKER_CONSUME_STATS, (request) => showAllGroups(parts, request)],
@@ -43,8 +50,12 @@ export function adminRoutes(parts: AdminRouteParts): readonly Route[] {
 async function showRuntime(
   { store, runtimeRows }: AdminRouteParts,
   request: RemotingCommand,
+  connection: Peer,
 ): Promise<RemotingCommand> {
+  // The connection's next request may have another signer.
+  const credentialsId = connectionState(connection).signer?.credentialsId
   const table = await runtimeTable(store, runtimeRows())
+  if (credentialsId !== undefined) table.set(CREDENTIALS_ID_ROW, credentialsId)
   const body = encodeBody(KVTable, { table })
   return createResponse(request, ResponseCode.SUCCESS, { body })
 }

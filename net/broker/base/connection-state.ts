@@ -5,6 +5,8 @@ import type { Peer } from '../../remoting/peer.ts'
 export interface Signer {
   readonly name: string
   readonly password: string
+  /** @internal */
+  readonly credentialsId?: string | undefined
 }
 
 /** Where a request came from. */

@@ -137,6 +137,7 @@ const PERMISSIONS = {
   [RequestCode.GET_TOPIC_STATS_INFO]: seeTopic,
   [RequestCode.QUERY_TOPIC_CONSUME_BY_WHO]: seeTopic,
   [RequestCode.QUERY_CONSUME_TIME_SPAN]: both(seeTopic, onGroup('group', ['Get'])),
+  [RequestCode.GET_GROUP_HISTORY]: both(seeTopic, onGroup('group', ['Get'])),
   [RequestCode.QUERY_CORRECTION_OFFSET]: both(
     seeTopic,
     onEach('filterGroups', ',', 'Group'),
@@ -155,6 +156,7 @@ const PERMISSIONS = {
     changeTopicIfNamed,
   ),
   [RequestCode.GET_CONSUMER_CONNECTION_LIST]: seeGroup,
+  // `AccessGuard.readableTopics` filters its thread dump.
   [RequestCode.GET_CONSUMER_RUNNING_INFO]: seeGroup,
   [RequestCode.GET_CONSUME_STATS]: both(
     seeGroup,
@@ -207,6 +209,7 @@ const PERMISSIONS = {
   [RequestCode.CHECK_ROCKSDB_CQ_WRITE_PROGRESS]: seeCluster,
   [RequestCode.EXPORT_ROCKSDB_CONFIG_TO_JSON]: seeCluster,
   [RequestCode.VIEW_BROKER_STATS_DATA]: seeCluster,
+  // `AccessGuard.readableTopics` filters the next two lists.
   [RequestCode.LIST_WAITING_MESSAGES]: seeCluster,
   [RequestCode.LIST_OPEN_TRANSACTIONS]: seeCluster,
   [RequestCode.LIST_RATE_LIMITS]: seeCluster,

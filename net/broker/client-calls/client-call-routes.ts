@@ -27,6 +27,7 @@ import type { SubscriptionGroups } from '../subscriptions/subscription-groups.ts
 import type { TopicConfigs } from '../topics/topic-configs.ts'
 import { callConsumer, findConsumer } from './call-consumer.ts'
 import { consumerStatus } from './consumer-status.ts'
+import { withReadableDump } from './readable-dump.ts'
 
 export interface ClientCallParts {
   readonly config: Pick<BrokerConfig, 'brokerName'>
@@ -34,7 +35,7 @@ export interface ClientCallParts {
   readonly clients: ClientRegistry
   readonly topics: TopicConfigs
   readonly groups: SubscriptionGroups
-  readonly guard: Pick<AccessGuard, 'readable'>
+  readonly guard: Pick<AccessGuard, 'readable' | 'readableTopics'>
   readonly logger: Logger
 }
 
@@ -42,7 +43,10 @@ export function clientCallRoutes(parts: ClientCallParts): readonly Route[] {
   const status = RequestCode.INVOKE_BROKER_TO_GET_CONSUMER_STATUS
   return [
     [status, (request) => consumerStatus(parts, request)],
-    [RequestCode.GET_CONSUMER_RUNNING_INFO, (request) => runningInfo(parts, request)],
+    [
+      RequestCode.GET_CONSUMER_RUNNING_INFO,
+      (request, connection) => runningInfo(parts, request, connection),
+    ],
     [
       RequestCode.CONSUME_MESSAGE_DIRECTLY,
       (request, connection) => consumeDirectly(parts, request, connection),
@@ -53,11 +57,16 @@ export function clientCallRoutes(parts: ClientCallParts): readonly Route[] {
 async function runningInfo(
   parts: ClientCallParts,
   request: RemotingCommand,
+  connection: Connection,
 ): Promise<RemotingCommand> {
   const header = decodeHeader(GetConsumerRunningInfoRequestHeader, request.extFields)
   const { clientId, consumerGroup } = header
   const member = findConsumer(parts.clients, consumerGroup, clientId)
-  if (member.channel.runningInfo === undefined) return callConsumer(member, request, consumerGroup)
+  if (member.channel.runningInfo === undefined) {
+    const response = await callConsumer(member, request, consumerGroup)
+    const body = withReadableDump(response.body, parts.guard.readableTopics(request, connection))
+    return createResponse(request, response.code, { ...response, body })
+  }
   const info = await member.channel.runningInfo(header.jstackEnable === true)
   const body = encodeBody(ConsumerRunningInfo, info)
   return createResponse(request, ResponseCode.SUCCESS, { body })

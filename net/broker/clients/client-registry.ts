@@ -47,6 +47,8 @@ interface Memberships {
 
 export class ClientRegistry implements Capability {
   onFiltersEnd: FiltersEndListener | undefined
+  /** Called when the last consumer of a group has left, with its subscriptions by topic. */
+  onGroupLeft: ((group: string, last: ReadonlyMap<string, SubscriptionData>) => void) | undefined
   readonly #consumers = new Map<string, ConsumerGroupInfo>()
   readonly #producers = new Map<string, Map<Peer, ClientMember>>()
   /** By client id, the connection that came last. */
@@ -156,8 +158,10 @@ export class ClientRegistry implements Capability {
     group.leave(connection)
     // Waiting pulls are checked again when they are told of the change.
     this.#version += 1
-    if (group.isEmpty) this.#consumers.delete(groupName)
-    else this.#onSubscriptions?.(group, refilteredTopics(before, group.subscriptions))
+    if (group.isEmpty) {
+      this.#consumers.delete(groupName)
+      this.onGroupLeft?.(groupName, before)
+    } else this.#onSubscriptions?.(group, refilteredTopics(before, group.subscriptions))
     this.#memberships.get(connection)?.consumerGroups.delete(groupName)
     this.#groupChanged(group)
   }

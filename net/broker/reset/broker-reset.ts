@@ -31,7 +31,10 @@ export async function resetInBroker(
   const targets =
     asked.queueId >= 0 ? await oneQueue(parts, topic, asked) : await allQueues(parts, topic, asked)
   if (targets.size === 0) throw refusal(`topic ${name} has no queue whose offset can be reset`)
-  for (const [queueId, offset] of targets) offsets.reset(group, name, queueId, offset)
+  for (const [queueId, offset] of targets) {
+    parts.histories.noteReset(group, name, queueId, offset)
+    offsets.reset(group, name, queueId, offset)
+  }
   pulls.releaseGroup(group, name)
   const { brokerName } = parts.config
   return [...targets].map(([queueId, offset]) => [{ brokerName, queueId, topic: name }, offset])

@@ -47,8 +47,14 @@ export async function resetInClients(
     throw new BrokerError(ResponseCode.CONSUMER_NOT_ONLINE, remark)
   }
   checkVersions(members, RESET_VERSION_MIN)
+  for (const [{ queueId }, offset] of targets) {
+    parts.histories.noteReset(group, topic, queueId, offset)
+  }
   // No consumer would commit these.
-  for (const [queueId, offset] of unread) parts.offsets.reset(group, topic, queueId, offset)
+  for (const [queueId, offset] of unread) {
+    parts.histories.noteReset(group, topic, queueId, offset)
+    parts.offsets.reset(group, topic, queueId, offset)
+  }
   for (const member of members) {
     for (const [{ queueId }, offset] of targets) {
       parts.positions.noteTold(member.connection, topic, queueId, offset)

@@ -11,6 +11,7 @@ import type { SubscriptionGroups } from '../subscriptions/subscription-groups.ts
 import { unreadQueueIdsOf } from '../topics/queue-ids.ts'
 import type { Topic } from '../topics/topic.ts'
 import type { TopicConfigs } from '../topics/topic-configs.ts'
+import type { GroupHistories } from './group-histories.ts'
 
 export interface ResetParts {
   readonly config: Pick<BrokerConfig, 'brokerName' | 'useServerSideResetOffset'>
@@ -20,6 +21,7 @@ export interface ResetParts {
   readonly offsets: ConsumerOffsets
   readonly groupTopics: Pick<GroupTopics, 'neededOffset'>
   readonly positions: Pick<ConsumerPositions, 'noteTold'>
+  readonly histories: Pick<GroupHistories, 'noteReset'>
   readonly clients: ClientRegistry
   /** Waiting pulls, which are answered at once after a reset. */
   readonly pulls: { releaseGroup(group: string, topic: string): void }

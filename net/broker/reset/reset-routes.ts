@@ -77,6 +77,9 @@ function cloneOffsets(parts: ResetParts, request: RemotingCommand): RemotingComm
   for (const name of asked) {
     if (topics.find(name) === undefined) continue
     if (!offline && isConnected && !subscribed.has(name)) continue
+    for (const [queueId, offset] of offsets.queuesOf(srcGroup, name)) {
+      parts.histories.noteReset(destGroup, name, queueId, offset)
+    }
     offsets.clone(srcGroup, destGroup, name)
   }
   return createResponse(request, ResponseCode.SUCCESS)

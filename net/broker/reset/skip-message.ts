@@ -32,7 +32,9 @@ import { wantsWholeBatches } from '../topics/topic-attributes.ts'
 import { tellConsumer } from './client-reset.ts'
 import type { ResetParts } from './reset-parts.ts'
 
-export interface SkipParts extends Omit<ResetParts, 'config' | 'positions'>, SendBackParts {
+export interface SkipParts
+  extends Omit<ResetParts, 'config' | 'histories' | 'positions'>,
+    SendBackParts {
   readonly pops: Pick<PopService, 'queueOf' | 'deadLetter'>
 }
 

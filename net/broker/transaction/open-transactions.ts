@@ -42,6 +42,11 @@ export interface OpenTransactionsParts {
   readonly resume: (physicalOffset: number) => Promise<void>
 }
 
+interface OpenQuery extends ListOpenTransactionsRequestHeader {
+  /** Whether the user may read a topic. */
+  readonly mayRead: (topic: string) => boolean
+}
+
 export interface OpenPage {
   readonly transactions: OpenTransaction[]
   /** Where the next request goes on; undefined at the end. */
@@ -65,7 +70,7 @@ export class OpenTransactions {
     }
   }
 
-  async list(header: ListOpenTransactionsRequestHeader): Promise<OpenPage> {
+  async list(header: OpenQuery): Promise<OpenPage> {
     const { store, table, whenRead } = this.#parts
     await whenRead()
     if (header.isAbandoned) return this.#listAbandoned(header)
@@ -87,7 +92,7 @@ export class OpenTransactions {
   }
 
   /** A copy stays in the check topic after its transaction was resumed, and is skipped then. */
-  async #listAbandoned(header: ListOpenTransactionsRequestHeader): Promise<OpenPage> {
+  async #listAbandoned(header: OpenQuery): Promise<OpenPage> {
     const { store } = this.#parts
     await whenCaughtUp(store)
     const budget = new ReadBudget()
@@ -181,8 +186,9 @@ export class OpenTransactions {
   }
 }
 
-function isWanted(transaction: OpenTransaction, header: ListOpenTransactionsRequestHeader) {
-  const { key, producerGroup, topic } = header
+function isWanted(transaction: OpenTransaction, header: OpenQuery): boolean {
+  const { key, mayRead, producerGroup, topic } = header
+  if (!mayRead(transaction.topic)) return false
   const keys = [transaction.msgId, ...transaction.keys.split(KEY_SEPARATOR)]
   if (key !== undefined && !keys.includes(key)) return false
   const isOfTopic = topic === undefined || topic === transaction.topic

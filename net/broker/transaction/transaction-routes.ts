@@ -40,7 +40,7 @@ const LOGGED_ID_CHARS_MAX = 64
 export interface TransactionRouteParts {
   readonly transactions: Transactions
   readonly store: Pick<Store, 'readRecord'>
-  readonly guard: Pick<AccessGuard, 'checkRecord'>
+  readonly guard: Pick<AccessGuard, 'checkRecord' | 'readableTopics'>
   readonly logger: Logger
 }
 
@@ -66,7 +66,7 @@ export function transactionRoutes(parts: TransactionRouteParts): readonly Route[
       RequestCode.RESUME_CHECK_HALF_MESSAGE,
       (request, connection) => resume(parts, request, connection),
     ],
-    [RequestCode.LIST_OPEN_TRANSACTIONS, (request) => list(transactions, request)],
+    [RequestCode.LIST_OPEN_TRANSACTIONS, (request, connection) => list(parts, request, connection)],
     [RequestCode.DECIDE_TRANSACTION, (request) => decide(transactions, request)],
   ]
 }
@@ -137,12 +137,14 @@ async function resume(
 }
 
 async function list(
-  transactions: Transactions,
+  { guard, transactions }: TransactionRouteParts,
   request: RemotingCommand,
+  connection: Connection,
 ): Promise<RemotingCommand> {
   const header = decodeHeader(ListOpenTransactionsRequestHeader, request.extFields)
   const maxNum = Math.min(Math.max(1, header.maxNum), LIST_COUNT_MAX)
-  const page = await transactions.open.list({ ...header, maxNum })
+  const mayRead = guard.readableTopics(request, connection)
+  const page = await transactions.open.list({ ...header, maxNum, mayRead })
   const body = encodeBody(OpenTransactions, page)
   return createResponse(request, ResponseCode.SUCCESS, { body })
 }

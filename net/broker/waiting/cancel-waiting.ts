@@ -7,7 +7,7 @@ import { CancelOutcome, type WaitingMessage } from '../../protocol/waiting-messa
 import { BrokerError } from '../base/broker-error.ts'
 import type { MessageWriter } from '../base/message-writer.ts'
 import { isTimedWaiting, storeTombstone } from '../timer/tombstone.ts'
-import { uniqueIdOf } from './stored-waiting.ts'
+import { originOf, uniqueIdOf } from './stored-waiting.ts'
 import { listWaiting, type WaitingListParts } from './waiting-list.ts'
 
 /** The group in tombstones, which RocketMQ expects there. */
@@ -20,14 +20,21 @@ export interface CancelParts extends WaitingListParts {
 
 export interface Cancellation {
   readonly outcome: string
-  /** The cancelled messages. Several groups may retry the same message. */
+  /** The cancelled messages that the user may read. Several groups may retry the same message. */
   readonly messages: WaitingMessage[]
+}
+
+interface Cancel {
+  readonly msgId: string
+  readonly topic: string | undefined
+  /** Whether the user may read a topic. */
+  readonly mayRead: (topic: string) => boolean
 }
 
 /** @param bornHost the address of the client, as records store it */
 export async function cancelWaiting(
   parts: CancelParts,
-  { msgId, topic }: { readonly msgId: string; readonly topic: string | undefined },
+  { mayRead, msgId, topic }: Cancel,
   bornHost: Buffer,
 ): Promise<Cancellation> {
   const { stored } = parts
@@ -36,13 +43,16 @@ export async function cancelWaiting(
     const isNamed = uniqueIdOf(message) === msgId || message.messageId === msgId.toUpperCase()
     return isNamed && (topic === undefined || stored.describe(message).topic === topic)
   })
-  const messages: WaitingMessage[] = []
+  const cancelled: StoredMessage[] = []
   for (const message of found) {
     const isCancelled =
       (await stored.isWaiting(message)) && (await cancel(parts, message, bornHost))
-    if (isCancelled) messages.push(stored.describe(message))
+    if (isCancelled) cancelled.push(message)
   }
-  if (messages.length > 0) return { outcome: CancelOutcome.CANCELLED, messages }
+  const messages = cancelled
+    .filter((one) => mayRead(originOf(one)))
+    .map((one) => stored.describe(one))
+  if (cancelled.length > 0) return { outcome: CancelOutcome.CANCELLED, messages }
   const [newest] = found
   if (newest === undefined) return { outcome: CancelOutcome.NOT_FOUND, messages }
   const isDelivered = await stored.isDelivered(newest)
@@ -58,11 +68,11 @@ async function scanFor(
   key: string,
   topic: string | undefined,
 ): Promise<StoredMessage[]> {
-  const range = { beginTimestamp: 0, endTimestamp: Number.MAX_SAFE_INTEGER }
+  const all = { beginTimestamp: 0, endTimestamp: Number.MAX_SAFE_INTEGER, mayRead: () => true }
   const found: StoredMessage[] = []
   let position: string | undefined
   do {
-    const page = await listWaiting(parts, { key, topic, ...range, position, maxNum: PAGE_COUNT })
+    const page = await listWaiting(parts, { key, topic, ...all, position, maxNum: PAGE_COUNT })
     for (const { offsetMsgId } of page.messages) {
       found.push(...((await parts.stored.find(offsetMsgId)) ?? []))
     }

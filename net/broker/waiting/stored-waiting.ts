@@ -5,7 +5,7 @@ import { parseOffsetMessageId } from '../../../engine/format/message-id.ts'
 import { decodeMessage, type StoredMessage } from '../../../engine/format/stored-message.ts'
 import { DelayLevels } from '../../../engine/queue/delay-levels.ts'
 import type { Store } from '../../../workers/store/store.ts'
-import { SCHEDULE_TOPIC, TIMER_TOPIC } from '../../protocol/system-topics.ts'
+import { RETRY_PREFIX, SCHEDULE_TOPIC, TIMER_TOPIC } from '../../protocol/system-topics.ts'
 import type { WaitingMessage } from '../../protocol/waiting-message.ts'
 import { messageAt, messagesByKey } from '../base/messages-by-key.ts'
 import { whenCaughtUp } from '../base/reput-wait.ts'
@@ -21,7 +21,7 @@ const MATCHES_MAX = 1000
 /** Unique ids of one look-up in the index. */
 const LOOKED_UP_TOGETHER = 64
 
-const { KEYS, REAL_QUEUE_ID, REAL_TOPIC, TAGS } = PropertyName
+const { KEYS, REAL_QUEUE_ID, REAL_TOPIC, RETRY_TOPIC, TAGS } = PropertyName
 const { TIMER_DELIVER_MS, TIMER_OUT_MS, UNIQ_CLIENT_MESSAGE_ID_KEYIDX } = PropertyName
 
 export interface StoredWaitingParts {
@@ -152,6 +152,12 @@ function physicalOffsetOf({ offsetMsgId }: WaitingMessage): number | undefined {
 /** The id that the message's producer gave it. */
 export function uniqueIdOf({ properties }: StoredMessage): string | undefined {
   return properties.get(UNIQ_CLIENT_MESSAGE_ID_KEYIDX)
+}
+
+/** The topic to which a waiting message was sent. A retry waits for that of its group. */
+export function originOf({ properties }: StoredMessage): string {
+  const topic = properties.get(REAL_TOPIC) ?? ''
+  return topic.startsWith(RETRY_PREFIX) ? (properties.get(RETRY_TOPIC) ?? topic) : topic
 }
 
 function hasKey(message: StoredMessage, key: string): boolean {

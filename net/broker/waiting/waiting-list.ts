@@ -16,7 +16,13 @@ import { ReadBudget } from '../base/read-budget.ts'
 import type { ScheduleService } from '../schedule/schedule-service.ts'
 import type { TimerService } from '../timer/timer-service.ts'
 import type { StoredWaiting } from './stored-waiting.ts'
-import { isWanted, LevelSource, type WaitingSource, WheelSource } from './waiting-sources.ts'
+import {
+  isWanted,
+  LevelSource,
+  type WaitingFilter,
+  type WaitingSource,
+  WheelSource,
+} from './waiting-sources.ts'
 
 const POSITION = /^\d+\.\d{1,15}(\.\d{1,15})?(,\d+\.\d{1,15})*$/
 
@@ -27,6 +33,8 @@ export interface WaitingListParts {
   readonly stored: StoredWaiting
 }
 
+type WaitingQuery = WaitingFilter & Pick<ListWaitingMessagesRequestHeader, 'maxNum' | 'position'>
+
 export interface WaitingPage {
   readonly messages: WaitingMessage[]
   /** Where the next request goes on; undefined at the end. */
@@ -35,7 +43,7 @@ export interface WaitingPage {
 
 export async function listWaiting(
   parts: WaitingListParts,
-  header: ListWaitingMessagesRequestHeader,
+  header: WaitingQuery,
 ): Promise<WaitingPage> {
   const { key } = header
   const byKey = key === undefined ? undefined : await listByKey(parts, key, header)
@@ -64,14 +72,14 @@ export async function listWaiting(
 async function listByKey(
   { stored }: WaitingListParts,
   key: string,
-  { position = '', maxNum, ...filter }: ListWaitingMessagesRequestHeader,
+  { position = '', maxNum, ...filter }: WaitingQuery,
 ): Promise<WaitingPage | undefined> {
   const found = POSITION.test(position) ? undefined : await stored.find(key)
   if (found === undefined) return undefined
   const messages: WaitingMessage[] = []
   for (const message of found) {
     const described = stored.describe(message)
-    const isNext = isWanted(described, filter) && placeOf(described) > position
+    const isNext = isWanted(message, described, filter) && placeOf(described) > position
     if (isNext && stored.isUndelivered(message)) messages.push(described)
   }
   const waiting = (await stored.withoutRecalled(messages)).sort(byDelivery)
@@ -81,9 +89,24 @@ async function listByKey(
   return { messages: page, next: isEnd ? undefined : placeOf(last) }
 }
 
+/** The cancelled messages with the key of a filter, as far as the index finds them. */
+export async function listCancelled(
+  { stored }: WaitingListParts,
+  filter: WaitingFilter,
+): Promise<WaitingMessage[]> {
+  const found = filter.key === undefined ? undefined : await stored.find(filter.key)
+  const cancelled: WaitingMessage[] = []
+  for (const message of found ?? []) {
+    const described = stored.describe(message)
+    if (!isWanted(message, described, filter) || (await stored.isWaiting(message))) continue
+    if (!(await stored.isDelivered(message))) cancelled.push(described)
+  }
+  return cancelled
+}
+
 function openSources(
   { schedule, store, stored, timer }: WaitingListParts,
-  { position, ...filter }: ListWaitingMessagesRequestHeader,
+  { position, ...filter }: WaitingQuery,
   budget: ReadBudget,
 ): WaitingSource[] {
   const places = placesIn(position)

@@ -12,6 +12,7 @@ import {
   WaitingMessages,
 } from '../../protocol/waiting-message.ts'
 import { createResponse } from '../../remoting/remoting-command.ts'
+import type { AccessGuard } from '../access/access-guard.ts'
 import { connectionState } from '../base/connection-state.ts'
 import { assertDurable, type Durability } from '../base/durability.ts'
 import type { MessageWriter } from '../base/message-writer.ts'
@@ -19,7 +20,7 @@ import { whenCaughtUp } from '../base/reput-wait.ts'
 import type { Route } from '../base/routes.ts'
 import { cancelWaiting } from './cancel-waiting.ts'
 import { StoredWaiting, type StoredWaitingParts } from './stored-waiting.ts'
-import { listWaiting } from './waiting-list.ts'
+import { listCancelled, listWaiting } from './waiting-list.ts'
 
 const COUNT_MAX = 1000
 /** A list waits this often, and this long, for the latest messages to get into the wheel. */
@@ -28,20 +29,24 @@ const ENTRY_WAIT_MS = 5
 
 export interface WaitingRouteParts extends StoredWaitingParts {
   readonly durability: Pick<Durability, 'whenDecided'>
+  readonly guard: Pick<AccessGuard, 'readableTopics'>
   readonly writer: MessageWriter
 }
 
 export function waitingRoutes(given: WaitingRouteParts): readonly Route[] {
   const parts = { ...given, stored: new StoredWaiting(given) }
-  const { store } = given
+  const { guard, store } = given
   return [
     [
       RequestCode.LIST_WAITING_MESSAGES,
-      async (request) => {
+      async (request, connection) => {
         const header = decodeHeader(ListWaitingMessagesRequestHeader, request.extFields)
         const maxNum = Math.min(Math.max(1, header.maxNum), COUNT_MAX)
         await whenEntered(given)
-        const body = encodeBody(WaitingMessages, await listWaiting(parts, { ...header, maxNum }))
+        const query = { ...header, maxNum, mayRead: guard.readableTopics(request, connection) }
+        const page = await listWaiting(parts, query)
+        const cancelled = header.withCancelled ? await listCancelled(parts, query) : undefined
+        const body = encodeBody(WaitingMessages, { ...page, cancelled })
         return createResponse(request, ResponseCode.SUCCESS, { body })
       },
     ],
@@ -50,7 +55,8 @@ export function waitingRoutes(given: WaitingRouteParts): readonly Route[] {
       async (request, connection) => {
         const header = decodeHeader(CancelWaitingMessageRequestHeader, request.extFields)
         await whenCaughtUp(store)
-        const cancelled = await cancelWaiting(parts, header, connectionState(connection).bornHost)
+        const asked = { ...header, mayRead: guard.readableTopics(request, connection) }
+        const cancelled = await cancelWaiting(parts, asked, connectionState(connection).bornHost)
         assertDurable(await given.durability.whenDecided())
         const body = encodeBody(CancelledMessages, cancelled)
         return createResponse(request, ResponseCode.SUCCESS, { body })

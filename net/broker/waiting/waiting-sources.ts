@@ -12,7 +12,7 @@ import { SCHEDULE_TOPIC } from '../../protocol/system-topics.ts'
 import type { WaitingMessage } from '../../protocol/waiting-message.ts'
 import type { ReadBudget } from '../base/read-budget.ts'
 import type { TimerService } from '../timer/timer-service.ts'
-import { isKeyIn, type StoredWaiting } from './stored-waiting.ts'
+import { isKeyIn, originOf, type StoredWaiting } from './stored-waiting.ts'
 
 /** Messages of a level that are read together. */
 const LEVEL_MESSAGES = 32
@@ -23,6 +23,8 @@ export interface WaitingFilter {
   readonly key: string | undefined
   readonly beginTimestamp: number
   readonly endTimestamp: number
+  /** Whether the user may read a topic. */
+  readonly mayRead: (topic: string) => boolean
 }
 
 export interface WaitingSourceParts {
@@ -85,7 +87,7 @@ export class LevelSource implements WaitingSource {
       this.#index += 1
       this.#offset = message.queueOffset + 1
       await budget.spendMessage(message.totalBytes)
-      if (isWanted(described, filter) && stored.isUndelivered(message)) return described
+      if (isWanted(message, described, filter) && stored.isUndelivered(message)) return described
     }
     return undefined
   }
@@ -148,7 +150,7 @@ export class WheelSource implements WaitingSource {
       await budget.spendMessage(record.length)
       const message = decodeMessage(record)
       const described = stored.describe(message)
-      if (isWanted(described, filter) && stored.isUndelivered(message)) return described
+      if (isWanted(message, described, filter) && stored.isUndelivered(message)) return described
     }
     return undefined
   }
@@ -163,11 +165,20 @@ export class WheelSource implements WaitingSource {
   }
 }
 
-export function isWanted(message: WaitingMessage, filter: WaitingFilter): boolean {
-  const { key, topic } = filter
+export function isWanted(
+  stored: StoredMessage,
+  message: WaitingMessage,
+  filter: WaitingFilter,
+): boolean {
+  const { key, mayRead, topic } = filter
   const isOfTopic = topic === undefined || topic === message.topic
   const hasKey = key === undefined || key === message.msgId || isKeyIn(message.keys, key)
-  return isOfTopic && hasKey && isDueWithin(message.deliverTimestamp, filter)
+  return (
+    isOfTopic &&
+    hasKey &&
+    isDueWithin(message.deliverTimestamp, filter) &&
+    mayRead(originOf(stored))
+  )
 }
 
 function isDueWithin(dueMs: number, { beginTimestamp, endTimestamp }: WaitingFilter): boolean {

@@ -32,6 +32,12 @@ export function produceCommand(): Command {
     .option('--tags <tag>', 'tag for the filters of consumers')
     .option('--keys <keys>', 'keys to find the messages by, separated by commas')
     .addOption(
+      new Option('--key <key>', 'one key, which may contain commas (repeatable)')
+        .argParser(repeated(String))
+        .default([], 'none'),
+    )
+    .option('--priority <n>', 'priority in a priority topic', integerArgument(0))
+    .addOption(
       new Option('--property <name=value>', 'another property (repeatable)')
         .argParser(repeated(propertyArgument))
         .default([], 'none'),

@@ -109,8 +109,9 @@ async function accountsAt({ admin, address, keepsAcls }: ServedBroker): Promise<
 /** Names of the users that only one side has, or that differ. */
 export function differingUsers(tables: AccessTables, users: Users): string[] {
   return [...new Set([...users.keys(), ...tables.users.map(({ name }) => name)])].filter((name) => {
-    const stored = { user: tables.user(name), policies: tables.policiesOf(subjectOf(name)) }
-    return !isDeepStrictEqual(users.get(name), stored)
+    const other = users.get(name)
+    const stored = [infoOf(tables.user(name)), tables.policiesOf(subjectOf(name))]
+    return !isDeepStrictEqual([infoOf(other?.user), other?.policies], stored)
   })
 }
 

@@ -13,7 +13,8 @@ const LINE_LENGTH_MAX = 200
 
 /**
  * Lists the oldest calls of the listener with their messages, and the resources that the process
- * waits for. It has no bodies, which a user who inspects a group may not be allowed to read.
+ * waits for. It has no bodies. Brokers rely on the first line of a call to hide its messages from
+ * users who may not read the topic (`broker/client-calls/readable-dump.ts`).
  * @param calls undefined for a consumer without a listener
  */
 export function threadDumpOf(calls: readonly ListenerCall[] | undefined): string {

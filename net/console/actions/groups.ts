@@ -7,6 +7,7 @@ import type { Input } from '../input.ts'
 import { messageAt } from '../questions/messages.ts'
 import { invalid, notFound } from '../refusals.ts'
 import { changeMasters, type Workspace } from '../workspace.ts'
+import { removeLimitsOf } from './rate-limits.ts'
 
 const SUCCESSES: ReadonlySet<string> = new Set(['CR_SUCCESS', 'CR_COMMIT'])
 
@@ -38,6 +39,8 @@ async function remove({ admin, watch }: Workspace, input: Input): Promise<object
     })
   }
   await changeMasters(admin, (broker) => admin.groups.deleteOn(broker, group, true))
+  // A limit for sends is that of the producer group with this name.
+  await removeLimitsOf(admin, `Group:${group}`, ['consume'])
   return {}
 }
 

@@ -33,7 +33,10 @@ export const pendingActions: Actions = {
   decide: (workspace, input) => decide(workspace, input),
 }
 
-async function pending({ admin, watch }: Workspace, filter: PendingFilter): Promise<Pending> {
+export async function pending(
+  { admin, watch }: Workspace,
+  filter: PendingFilter,
+): Promise<Pending> {
   await watch.start()
   const unable: Pending['unable'][number][] = []
   const { all } = watch.known

@@ -5,7 +5,6 @@ import { committedOffsetOf } from '../../client/admin/groups.ts'
 import type { QueueProgress } from '../../client/admin/index.ts'
 import { inParallel } from '../../client/instance/in-parallel.ts'
 import type {
-  MoveEffect,
   MoveOutcome,
   MovePreview,
   MoveResult,
@@ -19,6 +18,7 @@ import { failureText, invalid, notFound } from '../refusals.ts'
 import { shellWord } from '../text/shell-word.ts'
 import { t } from '../text/translate.ts'
 import type { Workspace } from '../workspace.ts'
+import { effectOf } from './move-effect.ts'
 
 /** Where to move: the first message, the end, or the first message of a time. */
 type Target = 'first' | 'end' | number
@@ -32,6 +32,8 @@ export const positionQuestions: Questions = {
 export const positionActions: Actions = {
   'preview-move': (workspace, input) => preview(workspace, input),
   move: (workspace, input) => move(workspace, input),
+  'preview-undo': async (workspace, input) =>
+    effectOf(workspace, input.text('group'), (await wayBack(workspace, input)).moves),
   'undo-move': (workspace, input) => workspace.positions.undos.run(() => undo(workspace, input)),
 }
 
@@ -51,7 +53,8 @@ async function history(
   return { oldestMs, changes }
 }
 
-async function preview({ admin }: Workspace, input: Input): Promise<MovePreview> {
+async function preview(workspace: Workspace, input: Input): Promise<MovePreview> {
+  const { admin } = workspace
   const group = input.text('group')
   const topic = input.text('topic')
   const target = targetIn(input)
@@ -69,19 +72,11 @@ async function preview({ admin }: Workspace, input: Input): Promise<MovePreview>
   const names = `-n ${shellWord(admin.nameServers.addresses.join(';'))}`
   const words = `-g ${shellWord(group)} -t ${shellWord(topic)}`
   return {
-    ...effectOf(moves),
+    ...(await effectOf(workspace, group, moves)),
     command:
       target === 'end'
         ? `agena admin skipAccumulatedMessage ${names} ${words}`
         : `agena admin resetOffsetByTime ${names} ${words} -s ${target === 'first' ? 0 : target}`,
-  }
-}
-
-function effectOf(moves: readonly QueueMove[]): MoveEffect {
-  return {
-    moves,
-    againCount: moves.reduce((sum, { from, to }) => sum + Math.max(0, from - to), 0),
-    skippedCount: moves.reduce((sum, { from, to }) => sum + Math.max(0, to - from), 0),
   }
 }
 
@@ -123,18 +118,25 @@ async function move(workspace: Workspace, input: Input): Promise<MoveResult> {
 
 /** Takes a move back, once. If the offsets have moved since, that needs `isConfirmed`. */
 async function undo(workspace: Workspace, input: Input): Promise<UndoResult> {
-  const { positions } = workspace
-  const [group, id] = [input.text('group'), input.text('id')]
-  const change = positions.of(group).find((one) => one.id === id)
-  if (change === undefined) throw notFound('The console no longer knows this reset.')
-  const reversed = change.moves.map((one) => ({ ...one, from: one.to, to: one.from }))
-  const moves = await fromNow(workspace, group, reversed)
-  const hasMoved = moves.some(({ from }, at) => from !== reversed[at]!.from)
-  if (hasMoved && !input.flag('isConfirmed')) return { preview: effectOf(moves) }
+  const group = input.text('group')
+  const { change, moves } = await wayBack(workspace, input)
+  const hasMoved = moves.some(({ from }, at) => from !== change.moves[at]!.to)
+  if (hasMoved && !input.flag('isConfirmed')) {
+    return { preview: await effectOf(workspace, group, moves) }
+  }
   const outcomes = await setOffsets(workspace, group, moves)
   const left = change.moves.filter((_, at) => outcomes[at]!.error !== null)
-  positions.noteUndo(group, id, left)
+  workspace.positions.noteUndo(group, change.id, left)
   return { outcomes }
+}
+
+/** The change that an input names, and the moves that take it back. */
+async function wayBack(workspace: Workspace, input: Input) {
+  const [group, id] = [input.text('group'), input.text('id')]
+  const change = workspace.positions.of(group).find((one) => one.id === id)
+  if (change === undefined) throw notFound('The console no longer knows this reset.')
+  const reversed = change.moves.map((one) => ({ ...one, from: one.to, to: one.from }))
+  return { change, moves: await fromNow(workspace, group, reversed) }
 }
 
 /** The same moves of one topic, from the group's present offsets. */

@@ -1,7 +1,13 @@
 /** Rate limits. All masters get the same changes. */
 import { isRefusal } from '../../client/admin/admin-calls.ts'
-import type { RateLimitName, RateLimitStatus } from '../../client/admin/index.ts'
+import {
+  type AdminClient,
+  ClientError,
+  type RateLimitName,
+  type RateLimitStatus,
+} from '../../client/admin/index.ts'
 import { inParallel } from '../../client/instance/in-parallel.ts'
+import { mayBeUnknownRequest } from '../../protocol/access-failure.ts'
 import { flawOfRateLimitName, RATE_DIRECTIONS } from '../../protocol/rate-limit.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { RETRY_PREFIX } from '../../protocol/system-topics.ts'
@@ -72,6 +78,29 @@ async function remove(workspace: Workspace, input: Input): Promise<object> {
   const { rateLimits } = workspace.admin
   await changeMasters(workspace.admin, (broker) => rateLimits.delete(broker, name))
   return {}
+}
+
+/**
+ * Removes the limits of something that was deleted. Brokers keep them, so that a user who may not
+ * change a limit cannot lift it by deleting and creating its topic.
+ */
+export async function removeLimitsOf(
+  admin: AdminClient,
+  resource: string,
+  directions: readonly RateLimitName['direction'][] = RATE_DIRECTIONS,
+): Promise<void> {
+  await inParallel(await admin.masters(), async (broker) => {
+    try {
+      for (const limit of await admin.rateLimits.list(broker)) {
+        const { direction } = limit
+        if (limit.resource !== resource || !directions.includes(direction)) continue
+        await admin.rateLimits.delete(broker, { resource, direction })
+      }
+    } catch (error) {
+      // RocketMQ has no rate limits, and only a Super user changes them.
+      if (!(error instanceof ClientError && mayBeUnknownRequest(error.responseCode))) throw error
+    }
+  })
 }
 
 async function mastersOf({ watch }: Workspace) {

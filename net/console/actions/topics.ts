@@ -3,8 +3,9 @@ import { parseReserveTime, RESERVE_TIME } from '../../protocol/reserve-time.ts'
 import { PERMISSION } from '../../protocol/topic-route.ts'
 import type { Actions } from '../api.ts'
 import type { Input } from '../input.ts'
-import { alreadyExists, invalid, notFound } from '../refusals.ts'
+import { alreadyExists, invalid, notFound, unavailable } from '../refusals.ts'
 import { changeMasters, createOnMasters, type Workspace } from '../workspace.ts'
+import { removeLimitsOf } from './rate-limits.ts'
 
 const QUEUES_MAX = 1024
 const MESSAGE_TYPE = 'message.type'
@@ -80,9 +81,11 @@ function reserveTimeIn(input: Input): string | undefined {
   throw invalid('The retention must be a time such as 90s, 30m, 12h or 2d.')
 }
 
-async function remove({ admin, watch }: Workspace, input: Input): Promise<object> {
+async function remove({ admin }: Workspace, input: Input): Promise<object> {
   const topic = input.text('name')
-  const clusters = new Set(watch.masters.map(({ clusterName }) => clusterName))
+  const clusters = new Set((await admin.masters()).map(({ clusterName }) => clusterName))
+  if (clusters.size === 0) throw unavailable('No master is registered.')
   for (const cluster of clusters) await admin.topics.delete(topic, cluster)
+  await removeLimitsOf(admin, `Topic:${topic}`)
   return {}
 }

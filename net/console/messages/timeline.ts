@@ -2,54 +2,61 @@
 import { PropertyName } from '../../../engine/format/message-const.ts'
 import type { AdminClient, MessageTrace, ReceivedMessage } from '../../client/admin/index.ts'
 import { listWaitingMessages } from '../../client/admin/waiting-messages.ts'
-import { ConflictKind } from '../../protocol/group-conflicts.ts'
 import { DEAD_LETTER_PREFIX, RETRY_PREFIX } from '../../protocol/system-topics.ts'
-import type { Sentence } from '../answers.ts'
+import type { WaitingMessage } from '../../protocol/waiting-message.ts'
 import type { MessageEvent } from '../message-answers.ts'
-import { counted } from '../text/duration.ts'
 import { sentence, t } from '../text/translate.ts'
-import { groupPage } from '../verdict/connection-causes.ts'
-import type { ClusterWatch } from '../watch/cluster-watch.ts'
-import type { GroupTrack } from '../watch/group-track.ts'
 import { hostOf } from '../watch/inspection.ts'
 import { isOfGroup } from '../watch/system-names.ts'
+import type { Workspace } from '../workspace.ts'
 import { MATCHES_MAX } from './every-topic.ts'
-import { excludingFilter } from './excluding-filter.ts'
+import { deliveryTo, failuresOf, nameOf } from './group-events.ts'
+import { knowledgeOf } from './group-filter.ts'
 
-/** With more groups, only these are asked for retries and filters. */
+type Cluster = Pick<Workspace, 'admin' | 'watch'>
+
+interface ScheduledCopy extends WaitingMessage {
+  readonly isCancelled: boolean
+}
+
+/** With more groups, only these are asked for retries, filters and resets. */
 const GROUPS_MAX = 24
 const LATE_MS = Number.MAX_SAFE_INTEGER
 
 export async function timelineOf(
-  admin: AdminClient,
-  watch: ClusterWatch,
+  cluster: Cluster,
   message: ReceivedMessage,
 ): Promise<readonly MessageEvent[]> {
-  const { queue } = message
+  const { admin, watch } = cluster
+  const { messageId, queue } = message
   const groups = isOfGroup(queue.topic)
     ? []
     : watch.groups.filter((group) => group.queueLike(queue) !== undefined)
-  const [calls, ...retries] = await Promise.all([
-    tracedCalls(admin, message.messageId),
-    ...groups.slice(0, GROUPS_MAX).map((group) => retriesIn(admin, group.name, message.messageId)),
+  const [calls, scheduled] = await Promise.all([
+    tracedCalls(admin, messageId),
+    scheduledCopies(cluster, messageId),
   ])
-  const isTraced = (group: GroupTrack): boolean => calls.some((call) => call.group === group.name)
-  const master = watch.masters.find(({ brokerName }) => brokerName === queue.brokerName)
-  const deliveries = await Promise.all(
+  const ofGroups = await Promise.all(
     groups.map(async (group, at) => {
-      if (isTraced(group)) return []
-      // A retry shows that the group has got it, with an earlier filter.
-      const isAsked = retries[at]?.length === 0 && !hasDifferingMembers(watch, group)
-      const filter = isAsked ? await excludingFilter(admin, group.name, message, master) : undefined
-      return [filter === undefined ? deliveryTo(group, message) : filteredBy(group, filter)]
+      const { name } = group
+      const isAsked = at < GROUPS_MAX
+      const [retries, deadLetters, knowledge] = await Promise.all([
+        isAsked ? copiesIn(admin, RETRY_PREFIX + name, messageId) : [],
+        isAsked ? copiesIn(admin, DEAD_LETTER_PREFIX + name, messageId) : [],
+        isAsked ? knowledgeOf(cluster, name, queue) : {},
+      ])
+      const own = scheduled.filter(({ topic }) => topic === RETRY_PREFIX + name)
+      const copies = { retries, deadLetters, scheduled: own }
+      const isTraced = calls.some((call) => call.group === name)
+      const delivery = isTraced ? undefined : deliveryTo(group, message, copies, knowledge)
+      return [...failuresOf(name, copies), ...(delivery === undefined ? [] : [delivery])]
     }),
   )
   const events = [
     ...birthOf(message),
     ...calls.map(consumption),
-    ...deliveries.flat(),
-    ...retries.flat(),
-    ...(await waitingCopies(admin, watch, message)),
+    ...ofGroups.flat(),
+    ...scheduled.map(scheduling),
   ]
   // What has no time happened after everything that has one.
   return events.sort((left, right) => (left.timeMs ?? LATE_MS) - (right.timeMs ?? LATE_MS))
@@ -89,85 +96,14 @@ async function tracedCalls(
 }
 
 function consumption({ costMs, group, isSuccess, timestampMs }: MessageTrace): MessageEvent {
-  const name = { text: group, to: groupPage(group) }
+  const name = nameOf(group)
   const says = isSuccess
     ? sentence('{name} consumed it in {costMs} ms', { name, costMs })
     : sentence('{name} failed to consume it in {costMs} ms', { name, costMs })
   return { timeMs: timestampMs, kind: isSuccess ? 'done' : 'failed', says }
 }
 
-/** Brokers tell one filter of a group, and another member may have got the message. */
-function hasDifferingMembers({ known }: ClusterWatch, { name }: GroupTrack): boolean {
-  return known.all
-    .flatMap(({ groupConflicts }) => groupConflicts)
-    .some(({ group, kind }) => group === name && kind === ConflictKind.SUBSCRIPTIONS)
-}
-
-function filteredBy(group: GroupTrack, filter: string): MessageEvent {
-  const name = { text: group.name, to: groupPage(group.name) }
-  const says = sentence('{name} filters it out: it now subscribes to {filter}', { name, filter })
-  return { timeMs: null, kind: 'filtered', says }
-}
-
-function deliveryTo(group: GroupTrack, { queue, queueOffset }: ReceivedMessage): MessageEvent {
-  const track = group.queueLike(queue)
-  const { consumerOffset = 0, pullOffset = 0, pop } = track?.progress ?? {}
-  const name = { text: group.name, to: groupPage(group.name) }
-  if (pop !== undefined && queueOffset >= pop.committedOffset && queueOffset < pullOffset) {
-    // The broker tells only which message in flight is the oldest.
-    const says =
-      queueOffset === pop.committedOffset
-        ? sentence('{name} has popped it, and has not acknowledged it', { name })
-        : sentence('{name} has popped it, and may have acknowledged it', { name })
-    return { timeMs: null, kind: 'waits', says }
-  }
-  if (consumerOffset > queueOffset) {
-    const says = sentence('{name} has committed an offset past it', { name })
-    return { timeMs: null, kind: 'done', says }
-  }
-  const before = queueOffset - Math.max(consumerOffset, track?.firstOffset ?? 0)
-  const says =
-    pullOffset > queueOffset
-      ? sentence('{name} has received it and not committed it yet', { name })
-      : sentence('{name} has not received it: {messages} ahead of it', {
-          name,
-          messages: counted(before, 'message'),
-        })
-  return { timeMs: null, kind: 'waits', says }
-}
-
-/** Copies of a message that a group failed to consume, which keep its unique id. */
-async function retriesIn(
-  admin: AdminClient,
-  group: string,
-  messageId: string,
-): Promise<MessageEvent[]> {
-  const name = { text: group, to: groupPage(group) }
-  const [retries, deadLetters] = await Promise.all([
-    copiesIn(admin, RETRY_PREFIX + group, messageId),
-    copiesIn(admin, DEAD_LETTER_PREFIX + group, messageId),
-  ])
-  const failed = ({ reconsumeTimes }: ReceivedMessage): Sentence =>
-    sentence('{name} had failed {times}', { name, times: counted(reconsumeTimes, 'time') })
-  const queue = { text: t('dead-letter queue'), to: `/dead-letters/${encodeURIComponent(group)}` }
-  const events = deadLetters.map((dead): MessageEvent => {
-    const says = sentence('Moved to the {queue} after {failed}', { queue, failed: failed(dead) })
-    return { timeMs: dead.storeTimestampMs, kind: 'failed', says }
-  })
-  // Only the last of a series of retries is shown. A resent dead letter starts again at 0.
-  for (const [index, retry] of retries.entries()) {
-    const timeMs = retry.storeTimestampMs
-    if (retry.reconsumeTimes === 0) {
-      events.push({ timeMs, kind: 'done', says: sentence('Resent to {name}', { name }) })
-    } else if ((retries[index + 1]?.reconsumeTimes ?? 0) === 0) {
-      const says = sentence('Retried after {failed}', { failed: failed(retry) })
-      events.push({ timeMs, kind: 'failed', says })
-    }
-  }
-  return events
-}
-
-/** The oldest first. */
+/** A retry or a dead letter keeps the unique id of its message. The oldest first. */
 async function copiesIn(
   admin: AdminClient,
   topic: string,
@@ -182,28 +118,38 @@ async function copiesIn(
 }
 
 /** Only Agena's brokers can tell. */
-async function waitingCopies(
-  admin: AdminClient,
-  watch: ClusterWatch,
-  { messageId }: ReceivedMessage,
-): Promise<MessageEvent[]> {
+async function scheduledCopies({ admin, watch }: Cluster, key: string): Promise<ScheduledCopy[]> {
   const lists = await Promise.all(
     watch.masters.map(async (broker) => {
       try {
-        return (await listWaitingMessages(admin, broker, { key: messageId })).messages
+        const page = await listWaitingMessages(admin, broker, { key, withCancelled: true })
+        return [
+          ...page.messages.map((copy) => ({ ...copy, isCancelled: false })),
+          ...(page.cancelled ?? []).map((copy) => ({ ...copy, isCancelled: true })),
+        ]
       } catch {
         // Brokers of other makes do not know this request.
         return []
       }
     }),
   )
-  return lists.flat().map(({ deliverTimestamp, topic }) => ({
-    timeMs: deliverTimestamp,
-    kind: 'waits',
-    says: [
-      topic.startsWith(RETRY_PREFIX)
-        ? t('Scheduled for a retry by {group}', { group: topic.slice(RETRY_PREFIX.length) })
-        : t('Scheduled for {topic}', { topic }),
-    ],
-  }))
+  return lists.flat()
+}
+
+function scheduling({ deliverTimestamp, isCancelled, topic }: ScheduledCopy): MessageEvent {
+  const group = topic.startsWith(RETRY_PREFIX) ? topic.slice(RETRY_PREFIX.length) : undefined
+  if (isCancelled) {
+    const says =
+      group === undefined
+        ? [t('A scheduled delivery to {topic} was cancelled', { topic })]
+        : sentence('{name} failed to consume it, and its retry was cancelled', {
+            name: nameOf(group),
+          })
+    return { timeMs: null, kind: 'failed', says }
+  }
+  const says =
+    group === undefined
+      ? t('Scheduled for {topic}', { topic })
+      : t('Scheduled for a retry by {group}', { group })
+  return { timeMs: deliverTimestamp, kind: 'waits', says: [says] }
 }

@@ -2,6 +2,7 @@
 import { useEffect, useState } from 'preact/hooks'
 import type { Now, NowWithHistory, Rates } from '../answers.ts'
 import { withLanguage } from './language.ts'
+import { SIGN_IN_EVENT } from './request.ts'
 
 export interface Live {
   readonly now: Now | undefined
@@ -39,6 +40,10 @@ function connect(): void {
   events.addEventListener('now', ({ data }: MessageEvent<string>) => {
     const now = JSON.parse(data) as Now
     receive(now, [...live.history.slice(1 - HISTORY_MAX), now.rates])
+  })
+  events.addEventListener('signed-out', () => {
+    events.close()
+    dispatchEvent(new Event(SIGN_IN_EVENT))
   })
   events.addEventListener('error', () => {
     if (live.lostSinceMs === undefined) publish({ ...live, lostSinceMs: lastAtMs })

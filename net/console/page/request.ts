@@ -14,6 +14,7 @@ export class RequestError extends Error {
 }
 
 const UNAUTHORIZED = 401
+const PREVIEW_EVERY_MS = 3_000
 
 /** What the console itself is. */
 export interface About {
@@ -75,21 +76,35 @@ export interface Answer<T> {
  * last value stays while the next one is loading, but not after a failure: it may be stale.
  */
 export function useAnswer<T>(path: string | undefined, everyMs = 0): Answer<T> {
-  const [state, setState] = useState<{ path?: string; value?: T; error?: Error }>({})
+  return useLoaded(path, everyMs, (signal) => get<T>(path ?? '', signal))
+}
+
+/** Like {@link useAnswer}, for an action that changes nothing. Without a body it asks nothing. */
+export function usePreview<T>(action: string, body: object | undefined): Answer<T> {
+  return useLoaded(body && JSON.stringify(body), PREVIEW_EVERY_MS, () => act<T>(action, body ?? {}))
+}
+
+/** @param key names what `ask` requests; undefined for nothing */
+function useLoaded<T>(
+  key: string | undefined,
+  everyMs: number,
+  ask: (signal: AbortSignal) => Promise<T>,
+): Answer<T> {
+  const [state, setState] = useState<{ key?: string; value?: T; error?: Error }>({})
   const [round, setRound] = useState(0)
   const [isLoading, setLoading] = useState(false)
   const timer = useRef(0)
   useEffect(() => {
-    if (path === undefined) return undefined
+    if (key === undefined) return undefined
     const abort = new AbortController()
     const load = async (): Promise<void> => {
       setLoading(true)
       try {
-        const value = await get<T>(path, abort.signal)
-        if (!abort.signal.aborted) setState({ path, value })
+        const value = await ask(abort.signal)
+        if (!abort.signal.aborted) setState({ key, value })
       } catch (error) {
         if (abort.signal.aborted) return
-        setState({ path, error: error as Error })
+        setState({ key, error: error as Error })
       }
       if (abort.signal.aborted) return
       setLoading(false)
@@ -104,8 +119,8 @@ export function useAnswer<T>(path: string | undefined, everyMs = 0): Answer<T> {
       abort.abort()
       clearTimeout(timer.current)
     }
-  }, [path, everyMs, round])
-  const own = state.path === path ? state : {}
+  }, [key, everyMs, round])
+  const own = state.key === key ? state : {}
   return {
     value: own.value,
     error: own.error,

@@ -1,13 +1,16 @@
 /** Lists groups, and shows one with its queues and consumers. */
 import { systemClock } from '../../../engine/base/real-timers.ts'
+import { isRefusal } from '../../client/admin/admin-calls.ts'
 import { committedOffsetOf } from '../../client/admin/groups.ts'
-import type { ClusterBroker } from '../../client/admin/index.ts'
+import { ClientError, type ClusterBroker } from '../../client/admin/index.ts'
 import type { ClientConnection } from '../../protocol/connections.ts'
 import type { ConsumerRunningInfo } from '../../protocol/consumer-running-info.ts'
 import { compareQueues } from '../../protocol/message-queue.ts'
+import { ResponseCode } from '../../protocol/response-code.ts'
+import type { GroupRow } from '../answers.ts'
 import type { Questions } from '../api.ts'
 import type { ConsumerRow, ConsumerState, GroupDetail, QueueRow } from '../group-answers.ts'
-import { notFound } from '../refusals.ts'
+import { notFound, unavailable } from '../refusals.ts'
 import { consumerName } from '../verdict/consumer-name.ts'
 import { byTimeBehind, type ClusterWatch } from '../watch/cluster-watch.ts'
 import { type GroupMembers, groupMembers, memberThreads } from '../watch/group-members.ts'
@@ -18,14 +21,25 @@ import { isOfGroup } from '../watch/system-names.ts'
 import type { Workspace } from '../workspace.ts'
 
 export const groupQuestions: Questions = {
-  '/api/groups': async ({ watch }) => {
-    const { atMs } = await watch.start()
-    return watch.groups.map((group) => watch.rowOf(group, atMs)).sort(byTimeBehind)
-  },
+  '/api/groups': (workspace) => groupRows(workspace),
   '/api/groups/*': (workspace, { rest }) => groupDetail(workspace, rest),
   '/api/threads/*': async ({ admin }, { query, rest }) => {
     return { text: await memberThreads(admin, rest, query.get('client') ?? '') }
   },
+}
+
+async function groupRows({ watch }: Workspace): Promise<readonly GroupRow[]> {
+  const { atMs } = await watch.start()
+  // An empty list would say that there are none.
+  if (watch.groups.length === 0 && (watch.masters.length === 0 || watch.unreported.length > 0)) {
+    const failed = watch.known.registered.map(
+      ({ failure, groupsFailure }) => failure ?? groupsFailure,
+    )
+    const denial = failed.find((error) => isRefusal(error, ResponseCode.NO_PERMISSION))
+    if (denial instanceof ClientError) throw denial
+    throw unavailable('The consumer groups are unknown: a master is missing or does not respond.')
+  }
+  return watch.groups.map((group) => watch.rowOf(group, atMs)).sort(byTimeBehind)
 }
 
 async function groupDetail(

@@ -6,14 +6,12 @@ import type { MessageDetail, MessagePage, MessageRow } from '../message-answers.
 import { findInTopics, MATCHES_MAX } from '../messages/every-topic.ts'
 import { messageRow } from '../messages/message-rows.ts'
 import { newestFirst } from '../messages/newest-first.ts'
+import { produceCommand } from '../messages/produce-command.ts'
 import { timelineOf } from '../messages/timeline.ts'
 import { invalid, notFound } from '../refusals.ts'
-import { shellWord } from '../text/shell-word.ts'
 import type { Workspace } from '../workspace.ts'
 import { topicRows } from './topics.ts'
 
-/** A longer command is no help. */
-const COMMAND_TEXT_MAX = 2_000
 const PLACE = /^(.+):(\d+):(\d+)$/
 
 export const messageQuestions: Questions = {
@@ -77,21 +75,13 @@ async function messageDetail(
     isGbk: read?.charset === 'gb18030',
     bodyBase64: body.toString('base64'),
     properties: Object.fromEntries(message.properties),
-    events: await timelineOf(admin, watch, message),
+    events: await timelineOf({ admin, watch }, message),
     groups: watch.groups
       .filter((group) => group.queueLike(message.queue) !== undefined)
       .map(({ name }) => name),
-    command: bodyText === null ? null : produceCommand(admin, message, bodyText),
+    command:
+      bodyText === null ? null : produceCommand(admin.nameServers.addresses, message, bodyText),
   }
-}
-
-function produceCommand(admin: AdminClient, message: ReceivedMessage, text: string): string | null {
-  if (text.length > COMMAND_TEXT_MAX) return null
-  const words = ['-n', admin.nameServers.addresses.join(';'), '-t', message.topic]
-  if (message.keys.length > 0) words.push('--keys', message.keys.join(','))
-  if (message.tags !== undefined) words.push('--tags', message.tags)
-  const input = `printf %s ${shellWord(text)}`
-  return `${input} | agena produce ${words.map(shellWord).join(' ')} --file -`
 }
 
 async function findMessage(

@@ -6,7 +6,7 @@ import { lifetimeMsOf, RESERVE_TIME } from '../../protocol/reserve-time.ts'
 import type { TopicConfig } from '../../protocol/topic-config.ts'
 import { PERMISSION } from '../../protocol/topic-route.ts'
 import type { Questions } from '../api.ts'
-import { notFound } from '../refusals.ts'
+import { notFound, unavailable } from '../refusals.ts'
 import { t } from '../text/translate.ts'
 import type { LiteTopics, TopicDetail, TopicRow } from '../topic-answers.ts'
 import { byTimeBehind, type ClusterWatch } from '../watch/cluster-watch.ts'
@@ -28,6 +28,7 @@ export async function topicRows(
   watch: ClusterWatch,
 ): Promise<readonly TopicRow[]> {
   await watch.start()
+  if (watch.masters.length === 0) throw unavailable('No master is registered.')
   const tables = await inParallel(watch.masters, (broker) => admin.topics.configs(broker))
   const byName = new Map<string, TopicConfig[]>()
   for (const [name, config] of tables.flatMap((table) => [...table])) {
@@ -72,17 +73,22 @@ function permissionText(permission: number): string {
 
 async function topicDetail({ admin, watch }: Workspace, name: string): Promise<TopicDetail> {
   const { atMs } = await watch.start()
+  const { masters } = watch
   const [status, configs] = await Promise.all([
     admin.topics.status(name),
-    inParallel(watch.masters, (broker) => admin.topics.config(broker, name)),
+    inParallel(masters, (broker) => admin.topics.config(broker, name)),
   ])
   const known = configs.filter((config) => config !== undefined)
   if (known.length === 0) throw notFound('No broker has the topic {name}.', { name })
   const groups = watch.groups.filter(({ topics }) => topics.includes(name))
   const { putTps, queues } = status
+  const writeCounts = new Map(
+    masters.map((one, at) => [one.brokerName, configs[at]?.writeQueueNums]),
+  )
   const expiring = known.find((config) => lifetimeMsOf(config) > 0)
   return {
     ...rowOf(name, known, groups.length),
+    readQueueCount: known.reduce((sum, { readQueueNums }) => sum + readQueueNums, 0),
     receivedPerSecond: putTps,
     reserveTime: expiring?.attributes.get(RESERVE_TIME) ?? '',
     lifetimeMs: expiring === undefined ? 0 : lifetimeMsOf(expiring),
@@ -91,6 +97,7 @@ async function topicDetail({ admin, watch }: Workspace, name: string): Promise<T
     queues: queues.map(({ brokerName, lastUpdateTimestampMs, maxOffset, minOffset, queueId }) => ({
       brokerName,
       queueId,
+      isWritable: queueId < (writeCounts.get(brokerName) ?? Number.POSITIVE_INFINITY),
       first: minOffset,
       end: maxOffset,
       lastMessageMs: lastUpdateTimestampMs,

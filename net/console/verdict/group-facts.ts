@@ -82,6 +82,13 @@ export interface ConsumerAnswer {
   readonly failedPerSecond: number
   /** Time that the listener takes for a call. */
   readonly callMs: number
+  /** The same listener gets the messages of all topics, and their retries. */
+  readonly listener: {
+    /** Successes and failures in the last minute. */
+    readonly finishedPerSecond: number
+    /** In any queue, by the consumer's clock. */
+    readonly lastConsumedMs: number
+  }
 }
 
 export interface HeldQueue {

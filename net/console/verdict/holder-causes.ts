@@ -102,16 +102,17 @@ const failsInOrder: Rule = ({ answer, facts, held, name, page }) => {
   }
 }
 
-/** Nothing was finished for a minute by the consumer's own count, and by its clock. */
+/** Nothing of any topic was finished for a minute by the consumer's own count, and by its clock. */
 const listenerBusy: Rule = ({ answer, facts, held, isMeasured, name, page }) => {
-  const finished = answer.succeededPerSecond + answer.failedPerSecond
-  const idleMs = facts.atMs - held.lastConsumedMs
-  if (held.cachedCount === 0 || finished > 0 || !isMeasured || idleMs < UNMOVED_MS) return undefined
+  const { finishedPerSecond, lastConsumedMs } = answer.listener
+  const idleMs = facts.atMs - lastConsumedMs
+  if (held.cachedCount === 0 || finishedPerSecond > 0 || !isMeasured || idleMs < UNMOVED_MS)
+    return undefined
   return {
     code: 'listener-busy',
     clause: sentence('the listener on {name} has been stalled since {time}', {
       name,
-      time: { timeMs: held.lastConsumedMs },
+      time: { timeMs: lastConsumedMs },
     }),
     detail: [
       t('It has completed no message for {duration}, and has {messages} of this queue in flight.', {
@@ -128,9 +129,14 @@ const listenerBusy: Rule = ({ answer, facts, held, isMeasured, name, page }) => 
 
 const oneMessageBusy: Rule = ({ answer, facts, held, name, page }) => {
   const { queue, unmovedMs } = facts
-  const isStuck = unmovedMs >= UNMOVED_MS && answer.succeededPerSecond > 0
-  const isFirst = held.cachedCount > 0 && held.firstCached === queue.consumerOffset
-  if (answer.isOrderly || !isStuck || !isFirst) return undefined
+  const { failedPerSecond, isOrderly, listener, succeededPerSecond } = answer
+  const completesOthers = listener.finishedPerSecond > failedPerSecond
+  const isStuck = unmovedMs >= UNMOVED_MS && held.cachedCount > 0 && completesOthers
+  // Java's orderly consumers do not report the offset of the message in their listener.
+  const isFirst = isOrderly
+    ? succeededPerSecond === 0 && facts.atMs - held.lastConsumedMs >= UNMOVED_MS
+    : held.firstCached === queue.consumerOffset
+  if (!isStuck || !isFirst) return undefined
   return {
     code: 'one-message-busy',
     clause: sentence('the listener on {name} is stuck on one message', { name }),
@@ -140,7 +146,7 @@ const oneMessageBusy: Rule = ({ answer, facts, held, name, page }) => {
           offset: queue.consumerOffset,
           id: queue.queueId,
         }),
-        t('After a restart, all later messages are redelivered.'),
+        ...(isOrderly ? [] : [t('After a restart, all later messages are redelivered.')]),
       ),
     ],
     steps: [

@@ -40,6 +40,7 @@ export class BrokerWatch {
   isMissing = false
   /** Why it rejects the request for its consumer groups; undefined when it does not. */
   groupsFailure: unknown
+  hasReportedGroups = false
   /** Its health checks that fail; undefined for a broker that reports none, as RocketMQ's. */
   healthFailures: readonly HealthCheck[] | undefined
   /** RocketMQ's brokers report none. */

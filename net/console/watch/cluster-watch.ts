@@ -92,6 +92,17 @@ export class ClusterWatch implements Closable {
     return [...this.#groups.values()]
   }
 
+  /** The names of brokers without a master that reports its groups. */
+  get unreported(): readonly string[] {
+    const { all } = this.known
+    const names = new Set(all.map(({ broker }) => broker.brokerName))
+    for (const { broker, groupsFailure, hasReportedGroups, isLive, isMaster } of all) {
+      const reports = isLive && isMaster && hasReportedGroups && groupsFailure === undefined
+      if (reports) names.delete(broker.brokerName)
+    }
+    return [...names]
+  }
+
   get late(): LateGroups {
     return this.#late
   }
@@ -106,7 +117,8 @@ export class ClusterWatch implements Closable {
 
   rowOf(group: GroupTrack, atMs: number): GroupRow {
     const isFailing = failureFinding(this.#failing.factsOf(group))?.isUrgent === true
-    return group.row(atMs, { isInTrouble: this.#late.isLate(group.name), isFailing })
+    const isAgeDenied = this.#late.isDenied(group.name)
+    return group.row(atMs, { isAgeDenied, isInTrouble: this.#late.isLate(group.name), isFailing })
   }
 
   /** The problems of a group. */
@@ -246,6 +258,7 @@ export class ClusterWatch implements Closable {
       try {
         this.#track(watch.broker.brokerName, await groupsOn(this.admin, watch.broker))
         watch.groupsFailure = undefined
+        watch.hasReportedGroups = true
       } catch (error) {
         if (!(error instanceof ClientError) || error.responseCode === undefined) throw error
         watch.groupsFailure = error
@@ -324,6 +337,7 @@ export class ClusterWatch implements Closable {
       atMs,
       cluster: [...new Set(watches.map(({ broker }) => broker.clusterName))].join(', '),
       groupCount: groups.length,
+      unreported: this.unreported,
       ...this.#verdict(atMs, 'en'),
       rates,
       brokers: watches.map((watch) => watch.row(atMs, replicationOf(watch, watches))),

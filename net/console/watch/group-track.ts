@@ -160,7 +160,7 @@ export class GroupTrack {
     return unconfirmedMs > behindMs ? null : behindMs
   }
 
-  row(atMs: number, flags: Pick<GroupRow, 'isInTrouble' | 'isFailing'>): GroupRow {
+  row(atMs: number, flags: Pick<GroupRow, 'isAgeDenied' | 'isInTrouble' | 'isFailing'>): GroupRow {
     const { pace, waitingCount } = this
     return {
       name: this.name,

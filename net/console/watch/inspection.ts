@@ -77,6 +77,15 @@ function answerOf(info: ConsumerRunningInfo, queue: MessageQueue): ConsumerAnswe
     succeededPerSecond: status?.consumeOKTPS ?? 0,
     failedPerSecond: status?.consumeFailedTPS ?? 0,
     callMs: status?.consumeRT ?? 0,
+    listener: {
+      finishedPerSecond: statusTable
+        .values()
+        .reduce((sum, one) => sum + one.consumeOKTPS + one.consumeFailedTPS, 0),
+      lastConsumedMs: info.mqTable.reduce(
+        (ms, [, one]) => Math.max(ms, one.lastConsumeTimestamp),
+        0,
+      ),
+    },
   }
 }
 

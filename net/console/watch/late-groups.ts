@@ -2,9 +2,11 @@
  *  what they do. */
 
 import { systemClock } from '../../../engine/base/real-timers.ts'
+import { isRefusal } from '../../client/admin/admin-calls.ts'
 import { consumeTimes, groupConfig } from '../../client/admin/group-requests.ts'
 import type { AdminClient, BrokerAddress, RateLimitStatus } from '../../client/admin/index.ts'
 import type { QueueTimeSpan } from '../../protocol/consume-progress.ts'
+import { ResponseCode } from '../../protocol/response-code.ts'
 import { PERMISSION } from '../../protocol/topic-route.ts'
 import { KEEPS_UP_MS } from '../text/duration.ts'
 import type { GroupFacts, Inspection } from '../verdict/group-facts.ts'
@@ -38,6 +40,8 @@ export class LateGroups {
   readonly #confirmedAtMs = new Map<string, number>()
   readonly #inspected = new Map<string, Inspected>()
   readonly #late = new Set<string>()
+  /** Groups about whose messages the user may not ask. */
+  readonly #denied = new Set<string>()
   readonly #lateMs: number
 
   /** @param lateMs how far behind a group needs attention */
@@ -53,6 +57,10 @@ export class LateGroups {
 
   isLate(group: string): boolean {
     return this.#late.has(group)
+  }
+
+  isDenied(group: string): boolean {
+    return this.#denied.has(group)
   }
 
   /** Asks the next questions about these groups. Never rejects: what failed is asked again. */
@@ -94,7 +102,7 @@ export class LateGroups {
 
   #forgetGone(groups: readonly GroupTrack[]): void {
     const names = new Set(groups.map(({ name }) => name))
-    for (const table of [this.#confirmedAtMs, this.#inspected, this.#late]) {
+    for (const table of [this.#confirmedAtMs, this.#inspected, this.#late, this.#denied]) {
       for (const name of table.keys()) if (!names.has(name)) table.delete(name)
     }
   }
@@ -120,16 +128,20 @@ export class LateGroups {
     const lagging = group.queues.filter((queue) => queue.behindMsMax(atMs) > this.#confirmFromMs)
     lagging.sort((left, right) => right.behindMsMax(atMs) - left.behindMsMax(atMs))
     const parts = partsOf(lagging).slice(0, PARTS_MAX)
-    await Promise.all(parts.map((part) => this.#confirmPart(group, part)))
+    const failures = await Promise.all(parts.map((part) => this.#confirmPart(group, part)))
+    const isDenied = failures.some((error) => isRefusal(error, ResponseCode.NO_PERMISSION))
+    if (isDenied) this.#denied.add(group.name)
+    else this.#denied.delete(group.name)
   }
 
   get #confirmFromMs(): number {
     return Math.min(KEEPS_UP_MS, this.#lateMs)
   }
 
-  async #confirmPart(group: GroupTrack, { brokerName, topic }: GroupPart): Promise<void> {
+  /** @returns why it failed */
+  async #confirmPart(group: GroupTrack, { brokerName, topic }: GroupPart): Promise<unknown> {
     const broker = this.#brokerOf(brokerName)
-    if (broker === undefined) return
+    if (broker === undefined) return undefined
     try {
       const times = await consumeTimes(this.#admin, broker, group.name, topic)
       for (const time of times) {
@@ -140,8 +152,10 @@ export class LateGroups {
       if (times.some(({ delayTime }) => delayTime > systemClock() / 2)) {
         await this.#skipExpired(group, topic)
       }
-    } catch {
+      return undefined
+    } catch (error) {
       // A broker that does not answer is a finding of its own. The next turn asks again.
+      return error
     }
   }
 

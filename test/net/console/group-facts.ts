@@ -52,6 +52,8 @@ export function consumerWith(
   answer: Partial<ConsumerAnswer> = {},
   consumer: Partial<ConsumerFacts> = {},
 ): ConsumerFacts {
+  const { failedPerSecond = 0, held = heldWith(), succeededPerSecond = 10 } = answer
+  const finishedPerSecond = succeededPerSecond + failedPerSecond
   return {
     clientId: '10.0.0.7@1',
     host: '10.0.0.7',
@@ -66,6 +68,7 @@ export function consumerWith(
       succeededPerSecond: 10,
       failedPerSecond: 0,
       callMs: 12,
+      listener: { finishedPerSecond, lastConsumedMs: held.lastConsumedMs },
       ...answer,
     },
     ...consumer,

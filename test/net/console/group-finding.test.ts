@@ -74,6 +74,17 @@ describe('the cause of a group that is behind', () => {
     expect(codeWith([consumerWith(answer)])).toBe(code)
   })
 
+  it.each([false, true])(
+    'is no stall while other topics are completed (orderly: %s)',
+    (isOrderly) => {
+      const held = heldWith({ firstCached: 100, lastConsumedMs: NOW_MS - 19 * MINUTE_MS })
+      const listener = { finishedPerSecond: 1, lastConsumedMs: NOW_MS - 500 }
+      const consumer = consumerWith({ held, isOrderly, listener, succeededPerSecond: 0 })
+      expect(codeWith([consumer])).toBe('one-message-busy')
+      expect(codeWith([consumer], { unmovedMs: 5_000 })).toBeUndefined()
+    },
+  )
+
   it('is too-slow when the group moves, but less than arrives', () => {
     expect(codeWith([consumerWith()], MOVING)).toBe('too-slow')
   })

@@ -87,8 +87,14 @@ export function GroupFigures({ row }: { readonly row: GroupRow }) {
 }
 
 /** Consumers commit every few seconds, so shorter times mean nothing. */
-function behindText({ behindMs, isFailing, isInTrouble, isOvertaken }: GroupRow): string {
-  if (behindMs === null) return '…'
+function behindText({
+  behindMs,
+  isAgeDenied,
+  isFailing,
+  isInTrouble,
+  isOvertaken,
+}: GroupRow): string {
+  if (behindMs === null) return isAgeDenied === true ? t('no permission') : '…'
   if (behindMs >= KEEPS_UP_MS || isInTrouble) return shortDuration(behindMs)
   if (isOvertaken) return t('messages expired')
   return isFailing ? t('failing') : t('up to date')

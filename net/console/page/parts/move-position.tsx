@@ -9,14 +9,15 @@ import type {
   QueueMove,
   UndoResult,
 } from '../../action-answers.ts'
-import { counted, longDuration, wholeNumber } from '../../text/duration.ts'
+import { counted, longDuration } from '../../text/duration.ts'
 import { t } from '../../text/translate.ts'
 import { clock } from '../format.ts'
-import { useAnswer } from '../request.ts'
+import { useAnswer, usePreview } from '../request.ts'
 import { Choice } from './choice.tsx'
 import { Command } from './command.tsx'
 import { Failure } from './failure.tsx'
-import { type Column, Head } from './head.tsx'
+import { MoveEffects, MoveTable } from './move-effects.tsx'
+import { TimeField } from './time-field.tsx'
 import { useAction } from './use-action.ts'
 
 interface MovePositionProps {
@@ -29,6 +30,7 @@ interface MovePositionProps {
 type Target = 'first' | 'end' | 'time'
 
 const PREVIEW_MS = 150
+const SECOND_MS = 1_000
 /** From here on, the text beside the mark stands on its left. */
 const RIGHT_PERCENT = 75
 const TARGETS: readonly (readonly [Target, string])[] = [
@@ -42,23 +44,20 @@ export function MovePosition({ behindMs, group, topic }: MovePositionProps) {
   const place = new URLSearchParams({ group, topic })
   const history = useAnswer<PositionHistory>(`/api/positions?${place}`)
   const [target, setTarget] = useState<Target>('time')
-  const [openedMs] = useState(Date.now())
-  const [chosenMs, setTimeMs] = useState<number | undefined>(undefined)
-  const timeMs = chosenMs ?? openedMs - behindMs
-  const preview = useAction<MovePreview>('preview-move')
+  const nowMs = Date.now()
+  const [openedAtMs] = useState(nowMs - behindMs)
+  const [choice, setChoice] = useState<{ readonly timeMs: number | undefined }>()
+  const timeMs = choice === undefined ? openedAtMs : choice.timeMs
+  const where = target === 'time' ? choice?.timeMs : target
+  // The button must not carry out the preview of an earlier choice.
+  const isChosen = useSettled(where) && where !== undefined
   const move = useAction<MoveResult>('move')
+  const body = { group, topic, ...(target === 'time' ? { timeMs } : { place: target }) }
   const oldestMs = history.value?.oldestMs ?? 0
   const last = history.value?.changes[0]
-
-  const isChosen = target !== 'time' || chosenMs !== undefined
-  useEffect(() => {
-    // The button must not carry out the preview of an earlier choice.
-    preview.reset()
-    if (!isChosen) return undefined
-    const where = target === 'time' ? { timeMs: Math.round(timeMs) } : { place: target }
-    const timer = setTimeout(() => void preview.run({ group, topic, ...where }), PREVIEW_MS)
-    return () => clearTimeout(timer)
-  }, [group, topic, target, timeMs, history.value])
+  const isAsked = isChosen && move.result === undefined
+  // After a reset or an undo, the earlier preview is stale.
+  const preview = usePreview<MovePreview>('preview-move', isAsked ? { ...body, last } : undefined)
 
   const run = async (moves: readonly QueueMove[]): Promise<void> => {
     await move.run({ group, moves })
@@ -75,28 +74,26 @@ export function MovePosition({ behindMs, group, topic }: MovePositionProps) {
   return (
     <section class="panel">
       <Targets target={target} choose={setTarget} />
-      {target === 'time' && oldestMs > 0 && (
+      {target === 'time' && (
         <TimeLine
-          oldestMs={oldestMs}
-          newestMs={openedMs}
-          markMs={openedMs - behindMs}
-          timeMs={timeMs}
-          choose={setTimeMs}
+          {...{ nowMs, oldestMs, timeMs }}
+          markMs={nowMs - behindMs}
+          choose={(chosenMs) => setChoice({ timeMs: chosenMs })}
         />
       )}
       {preview.error !== undefined && <Failure error={preview.error} />}
-      {isChosen && preview.result !== undefined && (
+      {preview.value !== undefined && (
         <>
-          <Effect effect={preview.result} />
-          <Command text={preview.result.command} />
+          <MoveEffects effect={preview.value} />
+          <Command text={preview.value.command} />
         </>
       )}
       {move.error !== undefined && <Failure error={move.error} />}
       <button
         type="button"
         class="do"
-        disabled={!isChosen || move.isRunning || preview.isRunning || !hasMoves(preview.result)}
-        onClick={() => void run(preview.result?.moves ?? [])}
+        disabled={move.isRunning || !hasMoves(preview.value)}
+        onClick={() => void run(preview.value?.moves ?? [])}
       >
         {t('Reset offsets')}
       </button>
@@ -105,6 +102,16 @@ export function MovePosition({ behindMs, group, topic }: MovePositionProps) {
       )}
     </section>
   )
+}
+
+/** Whether a value has stayed the same for a moment, as that of a slider that is let go. */
+function useSettled(value: unknown): boolean {
+  const [settled, setSettled] = useState(value)
+  useEffect(() => {
+    const timer = setTimeout(() => setSettled(value), PREVIEW_MS)
+    return () => clearTimeout(timer)
+  }, [value])
+  return settled === value
 }
 
 interface TargetsProps {
@@ -127,30 +134,43 @@ function hasMoves(preview: MovePreview | undefined): boolean {
 }
 
 interface TimeLineProps {
+  /** 0 without a message. */
   readonly oldestMs: number
-  readonly newestMs: number
+  readonly nowMs: number
   /** Where the group is. */
   readonly markMs: number
-  readonly timeMs: number
-  readonly choose: (timeMs: number) => void
+  readonly timeMs: number | undefined
+  readonly choose: (timeMs: number | undefined) => void
 }
 
-function TimeLine({ choose, markMs, newestMs, oldestMs, timeMs }: TimeLineProps) {
-  const share = (markMs - oldestMs) / Math.max(1, newestMs - oldestMs)
-  const duration = longDuration(Math.max(0, newestMs - timeMs))
-  const markPercent = Math.min(100, Math.max(0, share * 100))
+function TimeLine(props: TimeLineProps) {
+  const { choose, nowMs, oldestMs, timeMs } = props
   return (
     <div class="time-line">
-      <output>
-        {clock(timeMs, true)}
-        <span class="faint"> {t('{duration} ago', { duration })}</span>
-      </output>
+      <p class="fields">
+        <TimeField label={t('Time')} {...{ timeMs, choose }} />
+        {timeMs !== undefined && timeMs <= nowMs && (
+          <output class="faint">
+            {t('{duration} ago', { duration: longDuration(nowMs - timeMs) })}
+          </output>
+        )}
+      </p>
+      {oldestMs > 0 && <Slider {...props} />}
+    </div>
+  )
+}
+
+function Slider({ choose, markMs, nowMs, oldestMs, timeMs = markMs }: TimeLineProps) {
+  const share = (markMs - oldestMs) / Math.max(1, nowMs - oldestMs)
+  const markPercent = Math.min(100, Math.max(0, share * 100))
+  return (
+    <>
       <input
         type="range"
         aria-label={t('Time')}
-        min={oldestMs}
-        max={newestMs}
-        step={1000}
+        min={oldestMs - (oldestMs % SECOND_MS)}
+        max={nowMs}
+        step={SECOND_MS}
         value={timeMs}
         onInput={({ currentTarget }) => choose(Number(currentTarget.value))}
       />
@@ -164,51 +184,7 @@ function TimeLine({ choose, markMs, newestMs, oldestMs, timeMs }: TimeLineProps)
         <span>{t('{time}, oldest message', { time: clock(oldestMs) })}</span>
         <span>{t('now')}</span>
       </small>
-    </div>
-  )
-}
-
-const COLUMNS: readonly Column[] = [
-  { text: t('Queue') },
-  { text: t('From'), isNumber: true },
-  { text: t('To'), isNumber: true },
-  { text: '' },
-]
-
-function Effect({ effect }: { readonly effect: MoveEffect }) {
-  const { againCount, moves, skippedCount } = effect
-  const again = t('{messages} will be redelivered.', { messages: counted(againCount, 'message') })
-  const skipped = t('{messages} will be skipped.', { messages: counted(skippedCount, 'message') })
-  return (
-    <>
-      <p class="lead">
-        {againCount > 0 && <strong>{again} </strong>}
-        {skippedCount > 0 && <strong class="alarm">{skipped} </strong>}
-        {againCount + skippedCount === 0 && t('The offsets would not change.')}
-      </p>
-      <details>
-        <summary>{counted(moves.length, 'queue')}</summary>
-        <MoveTable moves={moves} />
-      </details>
     </>
-  )
-}
-
-function MoveTable({ moves }: { readonly moves: readonly (QueueMove | MoveOutcome)[] }) {
-  return (
-    <table class="list">
-      <Head columns={COLUMNS} />
-      <tbody>
-        {moves.map((move) => (
-          <tr key={`${move.brokerName} ${move.queueId}`}>
-            <th scope="row">{`${move.brokerName}:${move.queueId}`}</th>
-            <td class="number">{wholeNumber(move.from)}</td>
-            <td class="number">{wholeNumber(move.to)}</td>
-            <td class="alarm">{'error' in move ? move.error : ''}</td>
-          </tr>
-        ))}
-      </tbody>
-    </table>
   )
 }
 
@@ -281,11 +257,13 @@ function Undo({ class: look, group, id, onUndone, text }: UndoProps) {
     await run({ group, id, isConfirmed })
     onUndone?.()
   }
-  if (result !== undefined && 'preview' in result) {
+  const isPreview = result !== undefined && 'preview' in result
+  const preview = usePreview<MoveEffect>('preview-undo', isPreview ? { group, id } : undefined)
+  if (isPreview) {
     return (
       <>
         <p>{t('The offsets have moved since the reset.')}</p>
-        <Effect effect={result.preview} />
+        <MoveEffects effect={preview.value ?? result.preview} />
         <button type="button" class="do" onClick={() => void undo(true)}>
           {t('Confirm: {text}', { text: t('Undo') })}
         </button>

@@ -6,49 +6,50 @@ import { get } from '../request.ts'
 
 const TYPING_MS = 120
 
+interface Found {
+  readonly text: string
+  readonly hits: readonly Hit[]
+}
+
 /** One field for everything: the text itself says what it is. */
 export function Search() {
   const [text, setText] = useState('')
-  const [hits, setHits] = useState<readonly Hit[] | undefined>(undefined)
+  const [found, setFound] = useState<Found | undefined>(undefined)
   const [chosen, setChosen] = useState(0)
+  /** The text for which Enter was pressed before its hits came. */
+  const entered = useRef<string | undefined>(undefined)
   const field = useRef<HTMLInputElement>(null)
-  useEffect(() => {
-    if (text.trim() === '') {
-      setHits(undefined)
-      return undefined
-    }
-    const abort = new AbortController()
-    const timer = setTimeout(async () => {
-      const answer = await find(text, abort.signal)
-      if (abort.signal.aborted) return
-      setHits(answer)
-      setChosen(0)
-    }, TYPING_MS)
-    return () => {
-      abort.abort()
-      clearTimeout(timer)
-    }
-  }, [text])
-
   const leave = (): void => {
     setText('')
     field.current?.blur()
   }
+  const open = (hit: Hit | undefined): void => {
+    if (hit === undefined) return
+    go(hit.to)
+    leave()
+  }
+  useFound(text, (next) => {
+    setFound(next)
+    setChosen(0)
+    if (next === undefined || entered.current !== next.text) return
+    entered.current = undefined
+    if (next.hits[0]?.kind !== 'problem') open(next.hits[0])
+  })
+  const isCurrent = found?.text === text
   const onKeyDown = (event: KeyboardEvent): void => {
     // An input method, as for Chinese, needs these keys until its text is complete.
     if (event.isComposing) return
-    const last = (hits?.length ?? 0) - 1
+    const last = (found?.hits.length ?? 0) - 1
+    const typed = field.current?.value ?? ''
     if (event.key === 'Escape') leave()
     else if (event.key === 'ArrowDown') setChosen(Math.min(chosen + 1, last))
     else if (event.key === 'ArrowUp') setChosen(Math.max(chosen - 1, 0))
-    else if (event.key === 'Enter') {
-      const to = hits?.[chosen]?.to
-      if (to === undefined) return
-      go(to)
-      leave()
-    } else return
+    else if (event.key !== 'Enter') return
+    else if (found?.text === typed) open(found.hits[chosen])
+    else entered.current = typed
     event.preventDefault()
   }
+  const isOpen = text.trim() !== ''
   return (
     <search class="search">
       <input
@@ -60,34 +61,58 @@ export function Search() {
         placeholder={t('Search for a topic, group, client, key or message id')}
         aria-label={t('Search')}
         role="combobox"
-        aria-expanded={hits !== undefined}
+        aria-expanded={isOpen}
         aria-controls="hits"
-        aria-activedescendant={hits?.length ? `hit-${chosen}` : undefined}
+        aria-activedescendant={isCurrent && found.hits.length > 0 ? `hit-${chosen}` : undefined}
         value={text}
-        onInput={({ currentTarget }) => setText(currentTarget.value)}
+        onInput={({ currentTarget }) => {
+          entered.current = undefined
+          setText(currentTarget.value)
+        }}
         onKeyDown={onKeyDown}
       />
       <kbd>/</kbd>
-      {hits !== undefined && <Hits hits={hits} chosen={chosen} leave={leave} />}
+      {isOpen && <Hits hits={found?.hits ?? []} {...{ chosen, isCurrent, leave }} />}
     </search>
   )
 }
 
+/** Searches when the typing pauses. @param onFound gets undefined for an empty text */
+function useFound(text: string, onFound: (found: Found | undefined) => void): void {
+  useEffect(() => {
+    if (text.trim() === '') {
+      onFound(undefined)
+      return undefined
+    }
+    const abort = new AbortController()
+    const timer = setTimeout(async () => {
+      const hits = await find(text, abort.signal)
+      if (!abort.signal.aborted) onFound({ text, hits })
+    }, TYPING_MS)
+    return () => {
+      abort.abort()
+      clearTimeout(timer)
+    }
+  }, [text])
+}
+
 interface HitsProps {
+  /** False while they are those of an earlier text. */
+  readonly isCurrent: boolean
   readonly hits: readonly Hit[]
   readonly chosen: number
   readonly leave: () => void
 }
 
-function Hits({ chosen, hits, leave }: HitsProps) {
+function Hits({ chosen, hits, isCurrent, leave }: HitsProps) {
   return (
-    <ul id="hits" role="listbox">
+    <ul id="hits" role="listbox" aria-busy={!isCurrent}>
       {hits.map(({ detail, kind, text, to }, index) => (
         <li
           key={`${kind} ${to}`}
           id={`hit-${index}`}
           role="option"
-          aria-selected={index === chosen}
+          aria-selected={isCurrent && index === chosen}
         >
           <a href={`#${to}`} tabIndex={-1} onClick={leave}>
             <span class="kind">{t(kind)}</span>
@@ -96,7 +121,9 @@ function Hits({ chosen, hits, leave }: HitsProps) {
           </a>
         </li>
       ))}
-      {hits.length === 0 && <li class="faint">{t('No matches.')}</li>}
+      {hits.length === 0 && (
+        <li class="faint">{isCurrent ? t('No matches.') : t('Searching …')}</li>
+      )}
     </ul>
   )
 }

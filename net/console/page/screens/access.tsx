@@ -30,6 +30,12 @@ export function AccessScreen() {
       ))}
       <h2>{t('New user')}</h2>
       <NewUser refresh={refresh} isFirst={value.length === 0} />
+      <p class="faint note">
+        {sentences(
+          t('A reader gets Get and Sub on the topic, and Sub on Group:TOOLS_CONSUMER.'),
+          t('It also gets Get on the cluster, which every user needs to sign in.'),
+        )}
+      </p>
     </>
   )
 }
@@ -58,6 +64,7 @@ function User({ refresh, user }: UserProps) {
             ))}
           </ul>
           <Permit name={name} refresh={refresh} />
+          <PermitReading name={name} refresh={refresh} />
         </>
       )}
       {remove.error !== undefined && <Failure error={remove.error} />}
@@ -137,6 +144,31 @@ function Permit({ name, refresh }: FormProps) {
   )
 }
 
+function PermitReading({ name, refresh }: FormProps) {
+  const permit = useAction('permit-reading')
+  const onSubmit = async (form: HTMLFormElement): Promise<void> => {
+    const topic = formText(new FormData(form), 'topic').trim()
+    if ((await permit.run({ name, topic })) === undefined) return
+    form.reset()
+    refresh()
+  }
+  return (
+    <form
+      class="permit"
+      onSubmit={(event) => {
+        event.preventDefault()
+        void onSubmit(event.currentTarget)
+      }}
+    >
+      <input name="topic" required placeholder={t('Topic')} aria-label={t('Topic')} />
+      <button type="submit" class="plain" disabled={permit.isRunning}>
+        {t('Allow reading this topic')}
+      </button>
+      {permit.error !== undefined && <Failure error={permit.error} />}
+    </form>
+  )
+}
+
 function NewUser({
   isFirst,
   refresh,
@@ -151,6 +183,7 @@ function NewUser({
       name: formText(data, 'name'),
       password: formText(data, 'password'),
       isSuper: data.has('super'),
+      topic: formText(data, 'topic').trim() || undefined,
     }
     if ((await save.run(body)) === undefined) return
     form.reset()
@@ -171,6 +204,10 @@ function NewUser({
       <label>
         {t('Password')}
         <input name="password" type="password" required autocomplete="new-password" />
+      </label>
+      <label>
+        {t('May read this topic')}
+        <input name="topic" autocomplete="off" spellcheck={false} placeholder={t('optional')} />
       </label>
       <label class="check">
         <input type="checkbox" name="super" defaultChecked={isFirst} /> {t('Super user')}

@@ -191,12 +191,16 @@ function Setting({ refresh, row }: SettingProps) {
           </th>
           {isSplit && <td class="faint">{brokerName}</td>}
           <td colSpan={isSplit ? 1 : 2}>
-            <Value
-              name={name}
-              value={value}
-              brokerNames={isSplit ? [brokerName] : entries.map(([broker]) => broker)}
-              refresh={refresh}
-            />
+            {isLive === false ? (
+              <code class="faint">{value === '' ? '–' : value}</code>
+            ) : (
+              <Value
+                name={name}
+                value={value}
+                brokerNames={isSplit ? [brokerName] : entries.map(([broker]) => broker)}
+                refresh={refresh}
+              />
+            )}
             {sources[brokerName] !== undefined && <small>{SOURCES[sources[brokerName]]}</small>}
           </td>
         </tr>
@@ -213,7 +217,7 @@ interface ValueProps {
   readonly refresh: () => void
 }
 
-/** A value that becomes a field when it is clicked. The broker says whether it changes live. */
+/** A value that becomes a field when it is clicked. */
 function Value({ brokerNames, name, refresh, value }: ValueProps) {
   const [isOpen, setOpen] = useState(false)
   const change = useAction<SettingChange>('setting')

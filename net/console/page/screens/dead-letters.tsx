@@ -208,7 +208,11 @@ function useDeadLetters(group: string) {
     try {
       const path = `/api/dead-letters/${encodeURIComponent(group)}${more}`
       const page = await get<MessagePage>(path)
-      setMessages((last) => [...(after === null ? [] : last), ...page.messages])
+      setMessages((last) => {
+        // A second click may request the same page.
+        const all = [...(after === null ? [] : last), ...page.messages]
+        return [...new Map(all.map((message) => [message.place, message])).values()]
+      })
       setNext(page.next)
     } catch (failure) {
       setError(failure as Error)

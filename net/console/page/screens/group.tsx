@@ -1,7 +1,7 @@
 import type { GroupDetail } from '../../group-answers.ts'
 import { counted, KEEPS_UP_MS, wholeNumber } from '../../text/duration.ts'
 import { skipPage } from '../../text/skip-page.ts'
-import { listed, t } from '../../text/translate.ts'
+import { listed, sentences, t } from '../../text/translate.ts'
 import { replaceQuery, useAddress } from '../address.ts'
 import { DeleteNamed } from '../parts/delete-named.tsx'
 import { Failure } from '../parts/failure.tsx'
@@ -74,8 +74,9 @@ export function GroupScreen({ name }: { readonly name: string }) {
           name={name}
           action="delete-group"
           body={{ group: name }}
-          loss={t(
-            'Its committed offsets will be deleted. Its dead letters stay until they expire.',
+          loss={sentences(
+            t('Its committed offsets will be deleted. Its dead letters stay until they expire.'),
+            t('Its rate limits are removed too, if you may change them.'),
           )}
           to="/groups"
         />

@@ -6,6 +6,7 @@ import { Filter, useFiltered } from '../parts/filter.tsx'
 import { GROUP_COLUMNS, GroupFigures, topicsText } from '../parts/group-table.tsx'
 import { Head } from '../parts/head.tsx'
 import { LongRows } from '../parts/long-rows.tsx'
+import { CountHeading } from '../parts/missing-brokers.tsx'
 import { useAnswer } from '../request.ts'
 
 const REFRESH_MS = 3_000
@@ -19,7 +20,7 @@ export function GroupsScreen() {
   return (
     <>
       <header class="title">
-        <h1>{counted(rows.length, 'consumer group')}</h1>
+        <CountHeading some={counted(rows.length, 'consumer group')} />
         <Filter label={t('Filter by name')} />
       </header>
       <table class="list long">

@@ -2,6 +2,7 @@ import { sentences, t } from '../../text/translate.ts'
 import { replaceQuery, useAddress } from '../address.ts'
 import { MessageList } from '../parts/message-list.tsx'
 import { KeyField, TopicField } from '../parts/query-fields.tsx'
+import { TimeField, timeOf } from '../parts/time-field.tsx'
 import { MessageScreen } from './message.tsx'
 import { SendScreen } from './send.tsx'
 
@@ -9,6 +10,7 @@ import { SendScreen } from './send.tsx'
 export function MessagesScreen() {
   const { query } = useAddress()
   const topic = query.get('topic') ?? ''
+  const untilMs = timeOf(query.get('until'))
   if (query.has('at') || query.has('id')) return <MessageScreen query={query} />
   if (query.has('send')) return <SendScreen />
   return (
@@ -21,15 +23,13 @@ export function MessagesScreen() {
       </header>
       <form class="fields" onSubmit={(event) => event.preventDefault()}>
         <TopicField />
-        <label>
-          {t('Until')}
-          <input
-            type="datetime-local"
-            step="1"
-            value={query.get('until') ?? ''}
-            onChange={({ currentTarget }) => replaceQuery({ until: currentTarget.value })}
-          />
-        </label>
+        <TimeField
+          label={t('Until')}
+          timeMs={untilMs}
+          choose={(ms) =>
+            replaceQuery({ until: ms === undefined ? ms : new Date(ms).toISOString() })
+          }
+        />
         <KeyField label={t('Key')} />
       </form>
       {topic === '' && !query.get('key') ? (
@@ -40,17 +40,8 @@ export function MessagesScreen() {
           )}
         </p>
       ) : (
-        <MessageList
-          topic={topic}
-          messageKey={query.get('key') ?? ''}
-          untilMs={timeOf(query.get('until'))}
-        />
+        <MessageList topic={topic} messageKey={query.get('key') ?? ''} untilMs={untilMs} />
       )}
     </>
   )
-}
-
-function timeOf(text: string | null): number | undefined {
-  const ms = Date.parse(text ?? '')
-  return Number.isNaN(ms) ? undefined : ms
 }

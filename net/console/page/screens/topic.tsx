@@ -1,5 +1,5 @@
 import { counted, shortDuration, wholeNumber } from '../../text/duration.ts'
-import { t } from '../../text/translate.ts'
+import { sentences, t } from '../../text/translate.ts'
 import type { LiteTopics, TopicDetail, TopicQueueRow } from '../../topic-answers.ts'
 import { replaceQuery, useAddress } from '../address.ts'
 import { clock, count, rate } from '../format.ts'
@@ -54,6 +54,10 @@ export function TopicScreen({ name }: { readonly name: string }) {
         <dd>{rate(value.receivedPerSecond)}</dd>
         <dt>{t('Type')}</dt>
         <dd>{topicTypeText(type)}</dd>
+        <dt>{t('Write queues')}</dt>
+        <dd>{value.queueCount}</dd>
+        <dt>{t('Read queues')}</dt>
+        <dd>{value.readQueueCount}</dd>
         <dt>{t('Retention')}</dt>
         <dd>{value.lifetimeMs > 0 ? shortDuration(value.lifetimeMs) : t('as the broker')}</dd>
         <dt>{t('Permission')}</dt>
@@ -82,7 +86,10 @@ export function TopicScreen({ name }: { readonly name: string }) {
         name={name}
         action="delete-topic"
         body={{ name }}
-        loss={t('{messages} and all its scheduled messages will be deleted.', { messages })}
+        loss={sentences(
+          t('{messages} and all its scheduled messages will be deleted.', { messages }),
+          t('Its rate limits are removed too, if you may change them.'),
+        )}
         to="/topics"
       />
     </>
@@ -130,9 +137,12 @@ function Queues({ queues }: { readonly queues: readonly TopicQueueRow[] }) {
     <table class="list queues">
       <Head columns={QUEUE_COLUMNS} />
       <tbody>
-        {queues.map(({ brokerName, end, first, lastMessageMs, queueId }) => (
+        {queues.map(({ brokerName, end, first, isWritable, lastMessageMs, queueId }) => (
           <tr key={`${brokerName} ${queueId}`}>
-            <th scope="row">{`${brokerName}:${queueId}`}</th>
+            <th scope="row">
+              {`${brokerName}:${queueId}`}{' '}
+              {!isWritable && <span class="faint">{t('gets no new messages')}</span>}
+            </th>
             <td class="bar">
               <Bar share={(end - first) / most} />
             </td>

@@ -8,6 +8,7 @@ import { Failure } from '../parts/failure.tsx'
 import { Filter, useFiltered } from '../parts/filter.tsx'
 import { type Column, Head } from '../parts/head.tsx'
 import { LongRows } from '../parts/long-rows.tsx'
+import { CountHeading } from '../parts/missing-brokers.tsx'
 import { TopicForm } from '../parts/topic-form.tsx'
 import { useAnswer } from '../request.ts'
 import { topicTypeText } from '../topic-type.ts'
@@ -38,7 +39,7 @@ export function TopicsScreen() {
   return (
     <>
       <header class="title">
-        <h1>{counted(rows.length, 'topic')}</h1>
+        <CountHeading some={counted(rows.length, 'topic')} />
         <Filter label={t('Filter by name')} />
         <button type="button" class="plain" onClick={() => replaceQuery({ new: '1' })}>
           {t('New topic …')}

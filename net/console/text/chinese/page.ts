@@ -61,6 +61,7 @@ export const CHINESE_PAGE = {
   failing: '消费失败',
   'messages expired': '消息已过期',
   'up to date': '无堆积',
+  'no permission': '无权限',
   never: '无法追平',
   '{shown} and {more} more': '{shown} 及另外 {more} 个',
 
@@ -81,6 +82,14 @@ export const CHINESE_PAGE = {
   From: '原位点',
   To: '新位点',
   'The offsets would not change.': '消费位点不会改变。',
+  'Up to {messages} will be redelivered.': '最多将重新投递 {messages}。',
+  'Up to {messages} will be skipped.': '最多将跳过 {messages}。',
+  'The filter of the group is unknown.': '该消费者组的过滤条件未知。',
+  'The group gets only those that match {filter}.': '该消费者组只会收到符合 {filter} 的消息。',
+  'None of the messages in between matches the filter {filter}.':
+    '其间没有符合过滤条件 {filter} 的消息。',
+  'This counts only the messages that match the filter {filter}.':
+    '仅统计符合过滤条件 {filter} 的消息。',
   Undo: '撤销',
   Done: '完成',
   'Undone.': '已撤销。',
@@ -131,6 +140,8 @@ export const CHINESE_PAGE = {
     '搜索主题、消费者组、客户端、Key 或消息 ID',
   Search: '搜索',
   'No matches.': '没有匹配项。',
+  'Searching …': '正在搜索…',
+  pending: '待处理',
   topic: '主题',
   group: '消费者组',
   client: '客户端',
@@ -182,6 +193,13 @@ export const CHINESE_PAGE = {
   Resource: '资源',
   Password: '密码',
   'Super user': '超级用户',
+  'May read this topic': '可读取的主题',
+  optional: '可选',
+  'Allow reading this topic': '允许读取该主题',
+  'A reader gets Get and Sub on the topic, and Sub on Group:TOOLS_CONSUMER.':
+    '只读用户将获得该主题的 Get 和 Sub 权限，以及 Group:TOOLS_CONSUMER 的 Sub 权限。',
+  'It also gets Get on the cluster, which every user needs to sign in.':
+    '此外还将获得集群的 Get 权限，所有用户登录时都需要该权限。',
   Allow: '允许',
   Deny: '拒绝',
   'To enable access control, create a super user first.': '要启用访问控制，请先创建一个超级用户。',
@@ -191,6 +209,7 @@ export const CHINESE_PAGE = {
 
   'Page not found.': '页面不存在。',
   'Go to the overview': '前往总览',
+  'This page lacks the data of {brokers}.': '本页缺少 {brokers} 的数据。',
 
   Broker: 'Broker',
   'Out (msg/s)': '投递（条/秒）',
@@ -372,6 +391,10 @@ export const CHINESE_PAGE = {
     '将删除 {messages}，以及该主题的全部定时消息。',
 
   'Write queues': '写队列数',
+  'Read queues': '读队列数',
+  'gets no new messages': '不再接收新消息',
+  'Its rate limits are removed too, if you may change them.':
+    '如果你有权修改限流规则，其限流规则也会一并删除。',
   Application: '业务主题',
   'Retry and dead-letter': '重试和死信主题',
   System: '系统主题',

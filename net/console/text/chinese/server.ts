@@ -3,6 +3,8 @@ export const CHINESE_SERVER = {
   'Waiting for a response from {broker} …': '正在等待 {broker} 响应…',
   'Checking the lag of {groups} …': '正在检查 {groups}的堆积…',
   '1 broker is up': '1 个 Broker 运行正常',
+  '{up}. Checking the lag of {some} needs Get on each group and its topics.':
+    '{up}。检查 {some}的堆积需要各消费者组及其主题的 Get 权限。',
   '{count} brokers are up': '{count} 个 Broker 运行正常',
   'no consumer group has committed offsets yet': '尚无消费者组提交消费位点',
   'consumer lag is below {duration}': '消费堆积均低于 {duration}',
@@ -202,6 +204,14 @@ export const CHINESE_SERVER = {
   '{name} filters it out: it now subscribes to {filter}':
     '{name} 过滤了该消息：当前订阅为 {filter}',
   '{name} has committed an offset past it': '{name} 的消费位点已越过该消息',
+  '{name} has committed an offset past the retry': '{name} 的消费位点已越过该重试消息',
+  '{name} is past it, and may have consumed, filtered or skipped it':
+    '{name} 已越过该消息，可能已消费、过滤或跳过',
+  '{name} skipped it in a reset of its offsets': '{name} 因重置消费位点跳过了该消息',
+  '{name} filters it out: it last subscribed to {filter}':
+    '{name} 过滤了该消息：最近一次订阅为 {filter}',
+  '{name} failed to consume it, and its retry was cancelled': '{name} 消费失败，且重试已被取消',
+  'A scheduled delivery to {topic} was cancelled': '向 {topic} 的定时投递已被取消',
   '{name} has received it and not committed it yet': '{name} 已收到，尚未提交消费位点',
   '{name} has not received it: {messages} ahead of it': '{name} 尚未收到：它前面还有 {messages}',
   '{name} had failed {times}': '{name} 消费失败 {times}',
@@ -221,7 +231,7 @@ export const CHINESE_SERVER = {
     '可访问的 Broker 上都没有消费者组 {name} 的消费位点。',
 
   'messages with this key, in all topics': '在所有主题中查询带有该 Key 的消息',
-  'Not found, but some topics were not searched': '未找到，但有部分主题未能查询',
+  'Not found, but the search was incomplete': '未找到，但搜索并不完整',
   'consumer of {group}': '{group} 的消费者',
 
   'read and write': '读写',
@@ -231,6 +241,9 @@ export const CHINESE_SERVER = {
   'No broker has the topic {name}.': '所有 Broker 上都没有主题 {name}。',
 
   'No master is registered.': '没有已注册的主节点。',
+  'The consumer groups are unknown: a master is missing or does not respond.':
+    '无法获知消费者组：有主节点缺失或无响应。',
+  '{topic} is not the name of a topic.': '{topic} 不是合法的主题名称。',
   'The user {name} already exists.': '用户 {name} 已存在。',
   'Select at least one action.': '请至少选择一项操作。',
   '{resource} has an entry that denies, or names addresses. Remove it first.':
