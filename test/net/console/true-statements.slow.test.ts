@@ -371,6 +371,8 @@ function testNarrowScreens(): void {
     await producer.send({ topic, body, delayMs: 3_600_000 })
     const screens = [
       [`/?open=${group}`, '.peek .queues'],
+      ['/?open=stuck', '.peek .consumers'],
+      ['/groups/stuck', '.consumers'],
       ['/groups', '.long'],
       [`/groups/${group}`, '.steps'],
       [`/groups/${group}?move=${topic}`, '.time-line'],
