@@ -261,7 +261,7 @@ export class BrokerParts implements Closable {
       revokedClients(context),
       { routes: queryRoutes({ ...context, positions }) },
       { routes: queueUnitRoutes(context) },
-      { routes: offsetRoutes({ ...context, positions }) },
+      { routes: offsetRoutes({ ...context, positions, noteReset: histories.noteReset }) },
       // At a promotion, it looks at the deletions as they were adopted.
       new ReplicatedOffsets(context),
       reused,

@@ -12,6 +12,8 @@ export interface Page<Item> {
   readonly items: readonly Item[]
   /** Where the broker goes on; undefined at its end. */
   readonly next: string | undefined
+  /** Whether the broker leaves out topics that the user may not read. */
+  readonly isFiltered?: boolean | undefined
 }
 
 export interface BrokerPage<Item> extends Page<Item> {
@@ -19,6 +21,8 @@ export interface BrokerPage<Item> extends Page<Item> {
 }
 
 interface ListScope extends ClusterScope {
+  /** Whether the command changes all messages, and so fails without some. @default false */
+  readonly all?: boolean
   /** `next` of a page of an earlier command. */
   readonly after?: string
 }
@@ -30,7 +34,7 @@ interface ListScope extends ClusterScope {
  */
 export async function* brokerPages<Item>(
   admin: AdminClient,
-  { after, ...scope }: ListScope,
+  { after, all = false, ...scope }: ListScope,
   read: (broker: BrokerAddress, position: string | undefined) => Promise<Page<Item>>,
 ): AsyncGenerator<BrokerPage<Item>, void, undefined> {
   const masters = await mastersIn(admin, scope)
@@ -40,16 +44,28 @@ export async function* brokerPages<Item>(
     throw new ClientError('CLIENT_OPTION_INVALID', `no list ended at ${after}`)
   }
   let position = place === '' ? undefined : place
+  let wasFiltered = false
   const brokers = masters.slice(Math.max(0, first))
   for (const [index, broker] of brokers.entries()) {
     const following = brokers[index + 1]
     do {
-      const { items, next } = await read(broker, position).catch((error) => skip(broker, error))
+      const page = await read(broker, position).catch((error) => skip(broker, error))
+      const { items, next, isFiltered = false } = page
+      if (isFiltered && !wasFiltered) reportFiltered(scope.topic, all)
+      wasFiltered ||= isFiltered
       position = next
       const end = following === undefined ? undefined : `${following.brokerName}/`
       yield { broker, items, next: next === undefined ? end : `${broker.brokerName}/${next}` }
     } while (position !== undefined)
   }
+}
+
+/** A user who may read only some topics can still list those. */
+function reportFiltered(topic: string | undefined, needsAll: boolean): void {
+  const topics = topic === undefined ? 'topics on which' : `${topic}, on which`
+  const message = `the broker leaves out the messages of ${topics} the user lacks Get or Sub`
+  if (topic === undefined && !needsAll) process.stderr.write(`${message}\n`)
+  else reportIncomplete(new ClientError('CLIENT_REQUEST_REFUSED', message))
 }
 
 function skip({ brokerName }: BrokerAddress, error: unknown): Page<never> {

@@ -31,8 +31,8 @@ export async function listTransactions(options: OpenTransactionArguments): Promi
     read: async (broker, place, maxNum) => {
       const position = place === undefined ? 0 : Number(place)
       const header = { topic, producerGroup, maxNum, position }
-      const { next, transactions } = await listOpenTransactions(admin, broker, header)
-      return { items: transactions, next: next === undefined ? undefined : String(next) }
+      const { isFiltered, next, transactions } = await listOpenTransactions(admin, broker, header)
+      return { items: transactions, next: next?.toString(), isFiltered }
     },
     print: (broker, transaction) => print(broker, transaction, json),
     nothing: 'no open transaction found',

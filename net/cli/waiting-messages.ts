@@ -72,12 +72,18 @@ async function cancelEach(
   const failures: string[] = []
   for (const msgId of ids) {
     const outcomes = new Set<string>()
+    let isPrinted = false
     for (const broker of brokers) {
       const { messages, outcome } = await cancelWaitingMessage(admin, broker, { msgId, topic })
       for (const message of messages) await print(broker, message)
+      isPrinted ||= messages.length > 0
       outcomes.add(outcome)
     }
-    if (outcomes.has(CancelOutcome.CANCELLED)) continue
+    if (outcomes.has(CancelOutcome.CANCELLED)) {
+      // The broker describes only the messages that the user may read.
+      if (!isPrinted) process.stderr.write(`${msgId} is cancelled\n`)
+      continue
+    }
     if (outcomes.has(CancelOutcome.DELIVERED)) failures.push(`${msgId} is delivered already`)
     else if (outcomes.has(CancelOutcome.CANCELLED_BEFORE)) {
       process.stderr.write(`${msgId} was cancelled before\n`)
@@ -132,8 +138,8 @@ function readerOf(
     maxNum: number = PAGE_COUNT,
   ): Promise<Page<WaitingMessage>> => {
     const header = { ...selection, position, maxNum }
-    const { messages, next } = await listWaitingMessages(admin, broker, header)
-    return { items: messages, next }
+    const { isFiltered, messages, next } = await listWaitingMessages(admin, broker, header)
+    return { items: messages, next, isFiltered }
   }
 }
 

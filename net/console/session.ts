@@ -1,8 +1,9 @@
 /** One sign-in. It ends with its user, its password or its time, and nothing brings it back. */
 import { describeError } from '../../engine/base/errors.ts'
 import { performance } from '../../engine/base/real-timers.ts'
+import { toError } from '../../engine/base/realms.ts'
 import { within } from '../../engine/base/within.ts'
-import { ClientError } from '../client/admin/index.ts'
+import { ClientError, type ClusterBroker } from '../client/admin/index.ts'
 import { CREDENTIALS_ID_ROW } from '../protocol/access.ts'
 import { accessFailureIn } from '../protocol/access-failure.ts'
 import type { Workspace } from './workspace.ts'
@@ -33,15 +34,17 @@ export class Session {
     return this.signal.aborted || performance.now() >= this.#endMs
   }
 
-  /** Asks a master whether the credentials are still those of the sign-in. @throws {ClientError} */
+  /**
+   * Asks all masters about the credentials, and resolves when the first has accepted them. One that
+   * hangs thus delays nothing, and can still end the session later.
+   * @throws {ClientError} the first master's, when none accepts them
+   */
   async authenticate(): Promise<void> {
-    const { admin } = this.workspace
-    const masters = await admin.masters()
-    const ids = this.#credentialsIds
-    const broker = masters.find(({ brokerName }) => ids.has(brokerName)) ?? masters[0]
-    if (broker === undefined) return
-    const id = (await admin.brokers.runtime(broker)).get(CREDENTIALS_ID_ROW)
-    if (ids.getOrInsert(broker.brokerName, id) !== id) this.#ending.abort()
+    const masters = await this.workspace.admin.masters()
+    if (masters.length === 0) return
+    await Promise.any(masters.map((broker) => this.#authenticateAt(broker))).catch(
+      ({ errors }: AggregateError) => Promise.reject(toError(errors[0])),
+    )
   }
 
   /** Ends the session if its user or password is gone. An outage does not end it. */
@@ -60,12 +63,25 @@ export class Session {
     return this.#closing
   }
 
+  /** A broker that has never known the user ends no session. */
+  async #authenticateAt(broker: ClusterBroker): Promise<void> {
+    const ids = this.#credentialsIds
+    try {
+      const id = (await this.workspace.admin.brokers.runtime(broker)).get(CREDENTIALS_ID_ROW)
+      if (ids.getOrInsert(broker.brokerName, id) !== id) this.#ending.abort()
+    } catch (error) {
+      const isRejected = accessFailureIn(describeError(error)) === 'authentication'
+      if (isRejected && ids.has(broker.brokerName)) this.#ending.abort()
+      throw error
+    }
+  }
+
   async #checkCredentials(): Promise<void> {
     try {
       await this.authenticate()
     } catch (error) {
+      // No master responds, or `#authenticateAt` has ended the session.
       if (!(error instanceof ClientError)) throw error
-      if (accessFailureIn(error.message) === 'authentication') this.#ending.abort()
     } finally {
       this.#check = undefined
     }

@@ -8,13 +8,18 @@ export const GetGroupHistoryRequestHeader = {
   topic: required('string'),
 } as const
 
+/** Marks an UPDATE_CONSUMER_OFFSET that an operator sends, and no consumer. */
+export const IS_RESET_FIELD = 'isReset'
+
 /** A reset has moved the group from one offset forward to another. */
 export const SkippedRange = object({ queueId: int32, from: int64, to: int64, timestamp: int64 })
 export type SkippedRange = ShapeOf<typeof SkippedRange>
 
 export const GroupHistory = object({
-  /** The subscription of the last consumer that has left. */
+  /** The newest subscription, also if its consumers have left. */
   lastSubscription: optional(SubscriptionData),
+  /** By queue id, the group's offset when that subscription replaced another. */
+  filterStarts: numberMap(int64),
   /** The oldest first. */
   skipped: list(SkippedRange),
   /** The broker knows of no reset before this time. */

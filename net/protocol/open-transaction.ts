@@ -54,6 +54,8 @@ export const OpenTransactions = object({
   transactions: list(OpenTransaction),
   /** Where to go on; missing at the end. */
   next: optionalMember(int64),
+  /** True if the user may not read all topics that were asked for. */
+  isFiltered: optionalMember(boolean),
   /** True in response to `isAbandoned`. An older broker ignores that field, and omits this one. */
   isAbandoned: optionalMember(boolean),
 })

@@ -5,7 +5,15 @@
 import type { HeaderOf } from './header-table.ts'
 import { optional, required, withDefault } from './header-table.ts'
 import type { ShapeOf } from './json-shape.ts'
-import { int32, int64, list, object, optional as optionalMember, text } from './json-shape.ts'
+import {
+  boolean,
+  int32,
+  int64,
+  list,
+  object,
+  optional as optionalMember,
+  text,
+} from './json-shape.ts'
 
 export const ListWaitingMessagesRequestHeader = {
   /** Only messages for this topic. */
@@ -44,6 +52,8 @@ export const WaitingMessages = object({
   messages: list(WaitingMessage),
   /** Where to go on; missing at the end. */
   next: optionalMember(text),
+  /** True if the user may not read all topics that were asked for. */
+  isFiltered: optionalMember(boolean),
   /** Only for `withCancelled`. */
   cancelled: optionalMember(list(WaitingMessage)),
 })

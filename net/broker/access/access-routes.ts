@@ -120,7 +120,8 @@ function putUser(tables: AccessTables, request: RemotingCommand, isNew: boolean)
   if (!isNew && known === undefined) throw failed(`user ${name} does not exist`)
   assertMayChange(tables, request, [known, user])
   if (!isAdministrator(user)) assertNotLastAdministrator(tables, name)
-  const credentialsId = known?.password === user.password ? known.credentialsId : randomUUID()
+  const isSame = known?.password === user.password && known.status === user.status
+  const credentialsId = isSame ? known.credentialsId : randomUUID()
   tables.putUser({ ...user, credentialsId })
 }
 

@@ -32,8 +32,8 @@ export interface AccessUser {
   readonly type: 'Super' | 'Normal'
   readonly status: 'enable' | 'disable'
   /**
-   * New for a new user and for a new password, even if they equal earlier ones, so that sessions
-   * end with them. Users from settings, imports and earlier releases have none.
+   * New for a new user, password or status, even if they equal earlier ones, so that sessions end
+   * with them. Users from settings, imports and earlier releases have none.
    * @internal
    */
   readonly credentialsId?: string | undefined

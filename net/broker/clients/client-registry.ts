@@ -47,8 +47,8 @@ interface Memberships {
 
 export class ClientRegistry implements Capability {
   onFiltersEnd: FiltersEndListener | undefined
-  /** Called when the last consumer of a group has left, with its subscriptions by topic. */
-  onGroupLeft: ((group: string, last: ReadonlyMap<string, SubscriptionData>) => void) | undefined
+  /** Called when the subscriptions of a group with consumers may have changed. */
+  onSubscribed: ((group: ConsumerGroupInfo) => void) | undefined
   readonly #consumers = new Map<string, ConsumerGroupInfo>()
   readonly #producers = new Map<string, Map<Peer, ClientMember>>()
   /** By client id, the connection that came last. */
@@ -158,10 +158,8 @@ export class ClientRegistry implements Capability {
     group.leave(connection)
     // Waiting pulls are checked again when they are told of the change.
     this.#version += 1
-    if (group.isEmpty) {
-      this.#consumers.delete(groupName)
-      this.onGroupLeft?.(groupName, before)
-    } else this.#onSubscriptions?.(group, refilteredTopics(before, group.subscriptions))
+    if (group.isEmpty) this.#consumers.delete(groupName)
+    else this.#noteSubscriptions(group, refilteredTopics(before, group.subscriptions))
     this.#memberships.get(connection)?.consumerGroups.delete(groupName)
     this.#groupChanged(group)
   }
@@ -248,9 +246,14 @@ export class ClientRegistry implements Capability {
       .concat(ownTopics)
     const changedTopics = [...new Set([...refilteredTopics(before, after), ...ownTopics])]
     if (kind !== kindBefore || changedTopics.length > 0) this.#version += 1
-    this.#onSubscriptions?.(group, changedTopics)
+    this.#noteSubscriptions(group, changedTopics)
     if (ended.length > 0) this.onFiltersEnd?.(connection, group.name, ended)
     return before.size !== after.size || [...after.keys()].some((topic) => !before.has(topic))
+  }
+
+  #noteSubscriptions(group: ConsumerGroupInfo, changedTopics: string[]): void {
+    this.#onSubscriptions?.(group, changedTopics)
+    this.onSubscribed?.(group)
   }
 
   #groupChanged(group: ConsumerGroupInfo): void {

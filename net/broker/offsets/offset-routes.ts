@@ -8,6 +8,7 @@ import {
   QueryConsumerOffsetResponseHeader,
   UpdateConsumerOffsetRequestHeader,
 } from '../../protocol/consumer-offset.ts'
+import { IS_RESET_FIELD } from '../../protocol/group-history.ts'
 import { decodeHeader, encodeHeaderFields } from '../../protocol/header-table.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
@@ -36,6 +37,8 @@ export interface OffsetRouteParts {
   readonly topics: TopicConfigs
   readonly store: Store
   readonly positions: Pick<ConsumerPositions, 'commit'>
+  /** Called before an operator's commit. */
+  readonly noteReset: (group: string, topic: string, queueId: number, offset: number) => void
   readonly logger: Logger
 }
 
@@ -111,7 +114,7 @@ function startOf(
 }
 
 function updateOffset(
-  { groups, topics, positions, store }: OffsetRouteParts,
+  { groups, noteReset, topics, positions, store }: OffsetRouteParts,
   request: RemotingCommand,
   connection: Connection,
 ): RemotingCommand {
@@ -127,6 +130,7 @@ function updateOffset(
   if (store.isLight(topic) && queueId !== 0) {
     throw new BrokerError(ResponseCode.INVALID_PARAMETER, `${topic} has only queue 0`)
   }
+  if (request.extFields.has(IS_RESET_FIELD)) noteReset(consumerGroup, topic, queueId, commitOffset)
   const position = { connection, group: consumerGroup, topic, queueId, offset: commitOffset }
   return createResponse(request, ResponseCode.SUCCESS, { remark: positions.commit(position) })
 }

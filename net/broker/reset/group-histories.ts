@@ -1,6 +1,6 @@
 /**
  * GET_GROUP_HISTORY, which RocketMQ does not have. A committed offset does not tell whether a group
- * has consumed a message, so the broker remembers resets, and the filters of groups that have left.
+ * has consumed a message, so the broker remembers resets, and each group's last filters.
  * It keeps them in memory only, and each response says since when.
  */
 import {
@@ -28,16 +28,23 @@ const SKIPPED_MAX = 1024
 export interface GroupHistoryParts {
   /** That of the store times of messages. */
   readonly clock: () => number
-  readonly clients: Pick<ClientRegistry, 'onGroupLeft'>
+  readonly clients: Pick<ClientRegistry, 'onSubscribed'>
   readonly groups: Pick<SubscriptionGroups, 'has' | 'onChange'>
   readonly groupTopics: Pick<GroupTopics, 'startOf'>
-  readonly offsets: Pick<ConsumerOffsets, 'get'>
+  readonly offsets: Pick<ConsumerOffsets, 'get' | 'queuesOf'>
   readonly topics: Pick<TopicConfigs, 'find'>
+}
+
+interface Filter {
+  readonly subscription: SubscriptionData
+  /** See {@link GroupHistory}. Undefined for the first one. */
+  readonly starts: Map<number, number> | undefined
 }
 
 interface History {
   sinceMs: number
-  lastSubscriptions: ReadonlyMap<string, SubscriptionData>
+  /** By topic. */
+  readonly filters: Map<string, Filter>
   skipped: (SkippedRange & { readonly topic: string })[]
 }
 
@@ -53,8 +60,8 @@ export class GroupHistories implements Capability {
     const { clients, clock, groups } = parts
     this.#parts = parts
     this.#sinceMs = clock()
-    clients.onGroupLeft = (group, subscriptions) => {
-      if (groups.has(group)) this.#of(group).lastSubscriptions = subscriptions
+    clients.onSubscribed = ({ name, subscriptions }) => {
+      if (groups.has(name)) this.#noteFilters(name, subscriptions)
     }
     groups.onChange((names) => {
       for (const group of names) if (!groups.has(group)) this.#byGroup.delete(group)
@@ -62,7 +69,7 @@ export class GroupHistories implements Capability {
   }
 
   /** Call it before the offset changes. */
-  noteReset(group: string, topic: string, queueId: number, to: number): void {
+  readonly noteReset = (group: string, topic: string, queueId: number, to: number): void => {
     const { clock, groups, offsets } = this.#parts
     if (!groups.has(group)) return
     const history = this.#of(group)
@@ -87,12 +94,23 @@ export class GroupHistories implements Capability {
     if (!isDeleted) return
     for (const history of this.#byGroup.values()) {
       history.skipped = history.skipped.filter((range) => range.topic !== topic)
+      history.filters.delete(topic)
+    }
+  }
+
+  #noteFilters(group: string, subscriptions: ReadonlyMap<string, SubscriptionData>): void {
+    const { filters } = this.#of(group)
+    for (const [topic, subscription] of subscriptions) {
+      const known = filters.get(topic)
+      if (known?.subscription.subString === subscription.subString) continue
+      const starts = known && new Map(this.#parts.offsets.queuesOf(group, topic))
+      filters.set(topic, { subscription, starts })
     }
   }
 
   #of(group: string): History {
     return this.#byGroup.getOrInsertComputed(group, () => {
-      return { sinceMs: this.#sinceMs, lastSubscriptions: new Map(), skipped: [] }
+      return { sinceMs: this.#sinceMs, filters: new Map(), skipped: [] }
     })
   }
 
@@ -100,12 +118,14 @@ export class GroupHistories implements Capability {
     const { groupTopics, topics } = this.#parts
     const { group, topic } = decodeHeader(GetGroupHistoryRequestHeader, request.extFields)
     const history = this.#byGroup.get(group)
+    const filter = history?.filters.get(topic)
     const starts = new Map<number, number>()
     for (let queueId = 0; queueId < (topics.find(topic)?.queueCount ?? 0); queueId += 1) {
       starts.set(queueId, groupTopics.startOf(offsetKeyOf(topic, group), queueId) ?? 0)
     }
     const body = encodeBody(GroupHistory, {
-      lastSubscription: history?.lastSubscriptions.get(topic),
+      lastSubscription: filter?.subscription,
+      filterStarts: filter?.starts ?? new Map(),
       skipped: history?.skipped.filter((range) => range.topic === topic) ?? [],
       sinceTimestamp: history?.sinceMs ?? this.#sinceMs,
       starts,

@@ -145,7 +145,7 @@ async function list(
   const maxNum = Math.min(Math.max(1, header.maxNum), LIST_COUNT_MAX)
   const mayRead = guard.readableTopics(request, connection)
   const page = await transactions.open.list({ ...header, maxNum, mayRead })
-  const body = encodeBody(OpenTransactions, page)
+  const body = encodeBody(OpenTransactions, { ...page, isFiltered: !mayRead(header.topic ?? '*') })
   return createResponse(request, ResponseCode.SUCCESS, { body })
 }
 

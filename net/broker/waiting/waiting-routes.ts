@@ -46,7 +46,8 @@ export function waitingRoutes(given: WaitingRouteParts): readonly Route[] {
         const query = { ...header, maxNum, mayRead: guard.readableTopics(request, connection) }
         const page = await listWaiting(parts, query)
         const cancelled = header.withCancelled ? await listCancelled(parts, query) : undefined
-        const body = encodeBody(WaitingMessages, { ...page, cancelled })
+        const isFiltered = !query.mayRead(header.topic ?? '*')
+        const body = encodeBody(WaitingMessages, { ...page, cancelled, isFiltered })
         return createResponse(request, ResponseCode.SUCCESS, { body })
       },
     ],

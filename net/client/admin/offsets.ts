@@ -1,6 +1,7 @@
 import { systemClock } from '../../../engine/base/real-timers.ts'
 import { liteTopicOf } from '../../../engine/format/light-names.ts'
 import { UpdateConsumerOffsetRequestHeader } from '../../protocol/consumer-offset.ts'
+import { IS_RESET_FIELD } from '../../protocol/group-history.ts'
 import { type HeaderInput } from '../../protocol/header-table.ts'
 import { compareQueues } from '../../protocol/message-queue.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
@@ -239,6 +240,7 @@ export class OffsetAdmin {
   ): Promise<void> {
     const header = { consumerGroup: group, topic, queueId, commitOffset }
     const extFields = requestFields(UpdateConsumerOffsetRequestHeader, header)
+    extFields.set(IS_RESET_FIELD, 'true')
     await this.#calls.broker(broker, RequestCode.UPDATE_CONSUMER_OFFSET, { extFields })
   }
 }

@@ -32,7 +32,10 @@ export function deliveryTo(
   const retry = retries.at(-1)
   const name = nameOf(group.name)
   if (retry === undefined && endsMs.length === 0) {
-    return filteredBy(name, message, knowledge) ?? ahead ?? passedBy(name, message, knowledge)
+    const filterStart = knowledge.history?.filterStarts.get(message.queue.queueId) ?? 0
+    const hadOtherFilter = ahead === undefined && message.queueOffset < filterStart
+    const known = hadOtherFilter ? { history: knowledge.history } : knowledge
+    return filteredBy(name, message, known) ?? ahead ?? passedBy(name, message, known)
   }
   // A copy shows that the group has got the message, whatever its filter is now.
   if (retry === undefined || endsMs.some((endMs) => endMs >= retry.storeTimestampMs)) return ahead

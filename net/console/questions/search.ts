@@ -60,7 +60,8 @@ async function search(
   lookup.isPartial ||= words.length > countMax
   const hits: Hit[] = []
   for (const word of words.slice(0, countMax)) {
-    if (signal.aborted || hits.length >= HITS_MAX) break
+    const isFoundById = !isMessageId(word) && hits.some(({ kind }) => kind === 'message')
+    if (signal.aborted || isFoundById || hits.length >= HITS_MAX) break
     hits.push(...(await storedHits(lookup, word)), ...(await pendingHits(lookup, word)))
   }
   const problem = t('Not found, but the search was incomplete')

@@ -24,5 +24,6 @@ function rankOf(word: string): number {
   if (isMessageId(word)) return 0
   if (TIME.test(word) || /^\d{1,3}$/.test(word)) return 4
   if (/["=[\]{}()]/.test(word)) return 3
-  return /\d/.test(word) ? 1 : 2
+  // The words of a sentence have only letters.
+  return /^\p{L}+\p{P}?$/u.test(word) ? 2 : 1
 }

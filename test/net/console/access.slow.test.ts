@@ -10,6 +10,7 @@ import { AdminClient } from '../../../net/client/admin/index.ts'
 import { Producer, PushConsumer } from '../../../net/client/index.ts'
 import { ConsoleServer } from '../../../net/console/console-server.ts'
 import { RequestCode } from '../../../net/protocol/request-code.ts'
+import { runAgena } from '../../helpers/agena-process.ts'
 import { CHROMIUM_MISSING, startBrowser } from '../../helpers/chromium.ts'
 import { newName } from '../../helpers/running-standalone.ts'
 import { ROOT, SecuredBroker } from '../../helpers/secured-broker.ts'
@@ -78,6 +79,23 @@ describe.skipIf(CHROMIUM_MISSING !== '')(`the users of the console${CHROMIUM_MIS
     await browser?.close()
     await Promise.all([consumer?.close(), admin?.close(), console?.close()])
     await broker?.[Symbol.asyncDispose]()
+  })
+
+  it('lets no command take a filtered list for the whole one', async () => {
+    const name = await newUser('Allow Get,Update Cluster:DefaultCluster', 'Allow Sub Topic:Public')
+    const env = { AGENA_ACCESS_KEY: name, AGENA_SECRET_KEY: `${name}-password` }
+    for (const [words, exitCode, isFiltered] of [
+      ['timer list --topic Public', 0, false],
+      ['timer list', 0, true],
+      ['timer list --topic Secret', 1, true],
+      ['timer cancel --all --topic Secret', 1, true],
+      ['transaction list --topic Secret', 1, true],
+    ] as const) {
+      const place = ['-n', broker.running.server.nameServerAddress]
+      const end = await runAgena([...words.split(' '), ...place], { env })
+      const outcome = [end.exitCode, end.stderr.includes('lacks Get or Sub')]
+      expect(outcome, `${words}: ${end.stderr}`).toEqual([exitCode, isFiltered])
+    }
   })
 
   describe.each(LOCALES)('in %s', (locale) => {

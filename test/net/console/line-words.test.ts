@@ -18,3 +18,7 @@ test('ids come first, also those of gRPC clients, and times last', () => {
   const words = wordsIn(`2030-01-31 failed trace_${trace} ${id}`)
   expect([words[0], words[1], words.at(-1)]).toEqual([trace, id, '2030-01-31'])
 })
+
+test('a key without digits comes before the words of its sentence', () => {
+  expect(wordsIn('could not ship, sorry: order north-east')[0]).toBe('north-east')
+})

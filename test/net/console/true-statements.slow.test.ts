@@ -266,6 +266,31 @@ function testTimeline(): void {
       [user.say('{name} failed to consume it, and its retry was cancelled', { name: fails })],
     ])
   })
+
+  it("knows the console's own resets, and judges no message by a later filter", async () => {
+    const [topic, group] = [await newTopic(), newName('changes')]
+    const send = async (tags: string) => (await producer.send({ topic, body: 'x', tags })).messageId
+    const [consumed, filtered] = [await send('open'), await send('paid')]
+    await consumeAll(group, topic, 'open')
+    const skipped = await send('paid')
+    await admin.offsets.set(running.server.brokerAddress, group, { topic, queueId: 0 }, 3)
+    const later = await send('open')
+    await consumeAll(group, topic, 'paid')
+    for (const [id, kind] of [
+      [consumed, 'unknown'],
+      [filtered, 'unknown'],
+      [skipped, 'skipped'],
+      [later, 'filtered'],
+    ]) {
+      await user.open(`/messages?topic=${topic}&id=${id}`)
+      const count = async () => {
+        await user.page.reload()
+        await user.page.locator('.timeline').waitFor()
+        return user.page.locator(`.timeline .${kind}`, { hasText: group }).count()
+      }
+      await expect.poll(count, { ...WAIT, interval: 500 }).toBe(1)
+    }
+  })
 }
 
 function testLists(): void {

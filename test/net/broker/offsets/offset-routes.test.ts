@@ -81,7 +81,9 @@ beforeEach(async () => {
   }
   const positions = new ConsumerPositions({ ...parts, reused: new ReusedOffsets(parts) })
   const groupTopics = { neededOffset: () => -1 }
-  live = await LiveRoutes.start(offsetRoutes({ ...parts, groupTopics, groups, positions }))
+  live = await LiveRoutes.start(
+    offsetRoutes({ noteReset: () => undefined, ...parts, groupTopics, groups, positions }),
+  )
   peer = live.peer()
 })
 afterEach(async () => {
