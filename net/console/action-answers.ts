@@ -114,6 +114,8 @@ export interface Pending {
   readonly transactions: PendingList<TransactionRow>
   /** Transactions that the broker no longer checks. They are neither committed nor rolled back. */
   readonly abandoned: PendingList<TransactionRow>
+  /** Whether the user may not read all topics that were asked for. */
+  readonly isFiltered: boolean
   /** Brokers whose messages are missing from the lists. */
   readonly unable: readonly { readonly brokerName: string; readonly reason: string }[]
 }

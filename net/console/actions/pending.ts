@@ -72,6 +72,7 @@ export async function pending(
       lists.map(({ abandoned }) => abandoned),
       storedMs,
     ),
+    isFiltered: lists.some(({ isFiltered }) => isFiltered),
     unable,
   }
 }
@@ -82,9 +83,11 @@ async function pendingOn(
   filter: PendingFilter,
 ): Promise<Omit<Pending, 'unable'>> {
   const header = { ...filter, maxNum: ROWS_MAX }
+  let isFiltered = false
   const transactionsOf = (isAbandoned: boolean): Promise<PendingList<TransactionRow>> =>
     firstPages(async (position: number = 0) => {
       const page = await listOpenTransactions(admin, broker, { ...header, isAbandoned, position })
+      isFiltered ||= page.isFiltered === true
       // An older broker cannot list abandoned transactions, and responds with the open ones.
       if (isAbandoned && page.isAbandoned !== true) return { rows: [], next: position }
       return { rows: page.transactions.map((one) => transactionRow(broker, one)), next: page.next }
@@ -97,7 +100,7 @@ async function pendingOn(
     transactionsOf(false),
     transactionsOf(true),
   ])
-  return { timers, transactions, abandoned }
+  return { timers, transactions, abandoned, isFiltered }
 }
 
 /** Reads until the list is complete, is long enough, or makes no progress. */

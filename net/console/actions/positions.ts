@@ -31,10 +31,17 @@ export const positionQuestions: Questions = {
 
 export const positionActions: Actions = {
   'preview-move': (workspace, input) => preview(workspace, input),
-  move: (workspace, input) => move(workspace, input),
+  move: (workspace, input) => asMove(workspace, input, move(workspace, input)),
   'preview-undo': async (workspace, input) =>
     effectOf(workspace, input.text('group'), (await wayBack(workspace, input)).moves),
-  'undo-move': (workspace, input) => workspace.positions.undos.run(() => undo(workspace, input)),
+  'undo-move': (workspace, input) =>
+    workspace.positions.undos.run(() => asMove(workspace, input, undo(workspace, input))),
+}
+
+/** Keeps a change of the offsets of the input's group out of its throughput. */
+export function asMove<T>({ watch }: Workspace, input: Input, change: Promise<T>): Promise<T> {
+  const group = input.optionalText('group')
+  return change.finally(() => watch.groups.find(({ name }) => name === group)?.noteMove())
 }
 
 async function history(

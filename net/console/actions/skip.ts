@@ -10,11 +10,13 @@ import { invalid } from '../refusals.ts'
 import { shellWord } from '../text/shell-word.ts'
 import type { Workspace } from '../workspace.ts'
 import { brokerIn } from './pending.ts'
+import { asMove } from './positions.ts'
 
 export const skipActions: Actions = {
   'preview-skip': (workspace, input) => preview(workspace, input),
   // With the offset of the preview, a second click skips no second message.
-  skip: (workspace, input) => skip(workspace, input, { offset: input.integer('offset') }),
+  skip: (workspace, input) =>
+    asMove(workspace, input, skip(workspace, input, { offset: input.integer('offset') })),
 }
 
 /** @returns null if the group is past the offset of the input */

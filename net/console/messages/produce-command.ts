@@ -1,5 +1,10 @@
 import { PropertyName } from '../../../engine/format/message-const.ts'
 import type { ReceivedMessage } from '../../client/admin/index.ts'
+import {
+  DEAD_LETTER_PREFIX,
+  isNotAllowedSendTopic,
+  RETRY_PREFIX,
+} from '../../protocol/system-topics.ts'
 import { shellWord } from '../text/shell-word.ts'
 
 /** A longer command is no help. */
@@ -7,6 +12,7 @@ const TEXT_MAX = 2_000
 /** Clients and brokers set these, for one message alone. */
 const SYSTEM_NAMES: ReadonlySet<string> = new Set(Object.values(PropertyName))
 const { INNER_MULTI_DISPATCH, LITE_TOPIC, PRIORITY, SHARDING_KEY, TAGS } = PropertyName
+const { REAL_TOPIC, RETRY_TOPIC } = PropertyName
 
 /** The command that sends a message with this content now; null if there is none. */
 export function produceCommand(
@@ -25,7 +31,7 @@ export function produceCommand(
     return value === undefined ? [] : [word, value]
   }
   const words = [
-    ...['-n', nameServers.join(';'), '-t', topic],
+    ...['-n', nameServers.join(';'), '-t', originOf(topic, properties)],
     ...keys.flatMap((key) => ['--key', key]),
     ...flag('--tags', TAGS),
     ...(isLite ? flag('--lite-topic', LITE_TOPIC) : flag('--sharding-key', SHARDING_KEY)),
@@ -33,4 +39,11 @@ export function produceCommand(
     ...own.flatMap(([name, value]) => ['--property', `${name}=${value}`]),
   ]
   return `printf %s ${shellWord(body)} | agena produce ${words.map(shellWord).join(' ')} --file -`
+}
+
+/** The topic that its producer named, for a message that waits or has failed. */
+function originOf(topic: string, properties: ReadonlyMap<string, string>): string {
+  const target = isNotAllowedSendTopic(topic) ? (properties.get(REAL_TOPIC) ?? topic) : topic
+  const hasFailed = target.startsWith(RETRY_PREFIX) || target.startsWith(DEAD_LETTER_PREFIX)
+  return hasFailed ? (properties.get(RETRY_TOPIC) ?? target) : target
 }

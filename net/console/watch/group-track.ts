@@ -31,6 +31,8 @@ export class GroupTrack {
   readonly #delivered = new Map<string, number>()
   /** Sums over all queues, the oldest first. */
   #samples: Sample[] = []
+  /** The number of looks that may still show an operator's move. */
+  #unsureCount = 0
 
   constructor(name: string) {
     this.name = name
@@ -112,8 +114,17 @@ export class GroupTrack {
     }
   }
 
+  /** An operator has moved the offsets, which is no consumption. A look may be under way. */
+  noteMove(): void {
+    this.#unsureCount = 2
+  }
+
   /** Ends a look at all brokers. */
   sample(atMs: number): void {
+    if (this.#unsureCount > 0) {
+      this.#unsureCount -= 1
+      this.#samples = []
+    }
     let committed = 0
     let end = 0
     for (const { progress } of this.#queues.values()) {

@@ -36,6 +36,8 @@ export class QueueTrack {
     this.hasMoved ||= hasMoved
     // The topic may have been deleted and created again.
     if (hasMoved || progress.brokerOffset < this.progress.brokerOffset) this.firstOffset = 0
+    // After a reset, older messages wait again.
+    if (progress.consumerOffset < this.progress.consumerOffset) this.#caughtUpAtMs = 0
     if (progress.brokerOffset <= progress.consumerOffset) this.#caughtUpAtMs = atMs
     this.progress = progress
   }

@@ -118,6 +118,8 @@ function testReaders(locale: string): void {
       const keysOf = (...kinds: string[]) =>
         topics.flatMap((topic) => kinds.map((kind) => `${topic}-${kind}`))
       await expect.poll(keys, WAIT).toEqual(keysOf('half', 'retry', 'timer'))
+      const note = user.page.getByText(user.say('Topics that you may not read are left out.'))
+      expect(await note.count()).toBe(name === reader ? 1 : 0)
       await user.open(`/groups/billing?client=${encodeURIComponent(clientId)}&threads`)
       await expect.poll(keys, WAIT).toEqual(keysOf('stuck'))
     }

@@ -26,6 +26,13 @@ describe('the time that a group is behind', () => {
     expect(track.behindMs(START_MS + 2000)).toBe(2000)
   })
 
+  it('is that of the older messages after a reset', () => {
+    const track = new GroupTrack('g')
+    look(track, 5, 5, START_MS)
+    look(track, 0, 5, START_MS + 2000)
+    expect(track.behindMs(START_MS + 2000)).toBeNull()
+  })
+
   it('is unknown until a broker has confirmed it', () => {
     const track = new GroupTrack('g')
     look(track, 5, 6, START_MS, START_MS - 2 * HOUR_MS)
@@ -53,6 +60,15 @@ describe('the pace of a group', () => {
     expect(track.pace).toEqual({ arrives: 10, consumes: 5 })
     look(track, 0, 200, START_MS + 12_000)
     expect(track.pace).toBeUndefined()
+  })
+
+  it("leaves out an operator's move", () => {
+    const track = new GroupTrack('g')
+    look(track, 0, 100, START_MS)
+    track.noteMove()
+    look(track, 0, 100, START_MS + 2000)
+    for (const ms of [4000, 14_000]) look(track, 99, 100, START_MS + ms)
+    expect(track.pace).toEqual({ arrives: 0, consumes: 0 })
   })
 
   it('starts again when the topic is created again between two polls', () => {

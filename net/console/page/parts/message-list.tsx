@@ -71,7 +71,10 @@ export function MessageList({ messageKey = '', topic, untilMs }: MessageListProp
 }
 
 function endText(count: number, isPartial: boolean): string {
-  if (isPartial) return t('There may be more. Select a topic, or set Until to see older messages.')
+  if (isPartial)
+    return t(
+      'There may be more. Select a topic that you may read, or set Until to see older messages.',
+    )
   return count === 0 ? t('No messages.') : t('No older messages.')
 }
 

@@ -84,10 +84,11 @@ export function PendingScreen() {
 }
 
 function Lists({ pending, run }: { readonly pending: Pending; readonly run: Run }) {
-  const { abandoned, timers, transactions, unable } = pending
-  const isPartial = unable.length > 0
+  const { abandoned, isFiltered, timers, transactions, unable } = pending
+  const isPartial = unable.length > 0 || isFiltered
   return (
     <>
+      {isFiltered && <p class="faint">{t('Topics that you may not read are left out.')}</p>}
       {unable.map(({ brokerName, reason }) => (
         <p key={brokerName} class="failure">
           {t('{brokerName} is missing from these lists: {reason}.', { brokerName, reason })}
@@ -203,7 +204,10 @@ function Transaction({ isChecked, row, run }: TransactionProps) {
           text={t('Commit')}
           run={() => run('decide', row, t('committed'), { isCommit: true })}
         />
-        <Confirmed text={t('Roll back')} run={() => run('decide', row, t('rolled back'))} />
+        <Confirmed
+          text={t('Roll back')}
+          run={() => run('decide', row, t('rolled back'), { isCommit: false })}
+        />
       </td>
     </tr>
   )

@@ -66,8 +66,9 @@ export const CHINESE_PAGE = {
   '{shown} and {more} more': '{shown} 及另外 {more} 个',
 
   'Load older messages': '加载更早的消息',
-  'There may be more. Select a topic, or set Until to see older messages.':
-    '可能还有更多消息。请选择主题，或设置截止时间以查看更早的消息。',
+  'There may be more. Select a topic that you may read, or set Until to see older messages.':
+    '可能还有更多消息。请选择有权读取的主题，或设置截止时间以查看更早的消息。',
+  'Topics that you may not read are left out.': '已省略无权读取的主题。',
   'No messages.': '没有消息。',
   'No older messages.': '没有更早的消息了。',
   'before {time}': '{time} 之前',
