@@ -30,7 +30,7 @@ describe('a list', () => {
     const topic = newName()
     const nowMs = Date.now()
     const at = (ms: number) => ({ TIMER_DELIVER_MS: String(nowMs + ms) })
-    expect(await listWaiting(running, { topic })).toEqual({ messages: [], next: undefined })
+    expect(await listWaiting(running, { topic })).toEqual({ messages: [], isFiltered: false })
     await send(topic, 'level 18', { DELAY: TWO_HOURS })
     await send(topic, 'level 17', { DELAY: HOUR, KEYS: 'a b', TAGS: 'red' })
     await send(topic, 'in 90 min', at(1.5 * HOUR_MS))

@@ -74,6 +74,7 @@ export class WiredBroker implements AsyncDisposable {
       deferResponse: () => undefined,
       completeResponse: () => undefined,
       retryHeld: () => undefined,
+      previewHeld: () => undefined,
     }
     this.connection = connection as unknown as Requester
   }
