@@ -147,7 +147,8 @@ describe('the runtime table', () => {
       key.replace(store.layout.commitLog, ''),
     )
     const added = ['brokerVersion', 'commitLogDirAvailableBytes', 'putLatencyBuckets']
-    expect(keys.sort()).toEqual([...KEYS_OF_JAVA, ...added].sort())
+    const flushes = ['commitLogFlushCount', 'commitLogFlushSeconds']
+    expect(keys.sort()).toEqual([...KEYS_OF_JAVA, ...added, ...flushes].sort())
   })
 
   test('of an empty store reads as that of Java', async () => {
