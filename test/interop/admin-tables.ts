@@ -58,6 +58,7 @@ const VOLATILE_KEYS: readonly RegExp[] = [
   /^brokerVersion$/,
   // Rows that Agena adds.
   /^(fast|slow)PathSends$/,
+  /^commitLogFlush(Count|Seconds)$/,
   /^(networkThreads|busiestThread(Utilization)?)$/,
   /^replication/,
   /^(agenaVersion|healthProblems)$/,
