@@ -60,11 +60,13 @@ export class AccessControl implements Capability {
     addFirstUsers()
     if (!guard.isOn) {
       const check = parts.slaveAccess.noteRequest.bind(parts.slaveAccess)
-      if (isMutualTls(parts.config.tls)) this.requestGuard = { passes: () => true, check }
+      const open = { passes: () => true, wouldPass: () => true, check }
+      if (isMutualTls(parts.config.tls)) this.requestGuard = open
       return
     }
     this.requestGuard = {
       passes: (frame, connection) => frameGuard?.passes(frame, connection) ?? false,
+      wouldPass: (request, connection) => guard.wouldPass(request, connection),
       check: (request, connection) => {
         guard.check(request, connection)
         parts.slaveAccess.noteRequest(request, connection)

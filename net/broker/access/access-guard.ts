@@ -100,6 +100,16 @@ export class AccessGuard {
     this.authorize(claimOf(request), request.code, needs, connection)
   }
 
+  /** Whether {@link check} would let a request pass. It counts and logs nothing. */
+  wouldPass(request: RemotingCommand, connection: Peer): boolean {
+    if (!this.#isEnforced) return true
+    const { code } = request
+    const identity = this.#authenticate(claimOf(request), code, connection)
+    const permission = this.#permissionFor(code)
+    const needs = () => this.#needsOf(permission, request)
+    return this.#rejectionOf(identity, code, permission, needs, connection) === undefined
+  }
+
   /**
    * {@link check} for any protocol.
    * @param code the remoting request with the same effect, which whitelists may name

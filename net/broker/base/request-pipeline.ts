@@ -8,7 +8,6 @@ import { checkRequestBody } from '../../protocol/body-limits.ts'
 import { peekRequestCode } from '../../protocol/request-code-peek.ts'
 import type { Connection } from '../../remoting/connection.ts'
 import type { RawFrame } from '../../remoting/frame-splitter.ts'
-import type { RemotingCommand } from '../../remoting/remoting-command.ts'
 import {
   type HoldingHandler,
   type HotHandler,
@@ -55,15 +54,16 @@ export class RequestPipeline {
 }
 
 function checked(handler: HoldingHandler, guard: RequestGuard | undefined): HoldingHandler {
-  const guarded =
-    <Result>(handle: (request: RemotingCommand, connection: Connection) => Result) =>
-    (request: RemotingCommand, connection: Connection): Result => {
-      checkRequestBody(request)
-      guard?.check(request, connection)
-      return handle(request, connection)
-    }
-  const { borrowsBody, preview } = handler
-  return Object.assign(guarded(handler), { borrowsBody, preview: preview && guarded(preview) })
+  const handle: HoldingHandler = (request, connection) => {
+    checkRequestBody(request)
+    guard?.check(request, connection)
+    return handler(request, connection)
+  }
+  const preview: HoldingHandler['preview'] = (request, connection) => {
+    if (guard?.wouldPass(request, connection) !== false) handler.preview?.(request, connection)
+  }
+  const { borrowsBody } = handler
+  return Object.assign(handle, { borrowsBody, preview: handler.preview && preview })
 }
 
 /** One table of all rows; no code is answered twice. */

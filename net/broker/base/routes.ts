@@ -16,4 +16,6 @@ export interface RequestGuard {
   passes(frame: RawFrame, connection: Connection): boolean
   /** @throws a `BrokerError` to reject the request */
   check(request: RemotingCommand, connection: Connection): void
+  /** Like {@link check} before a request's turn, so without an effect. */
+  wouldPass(request: RemotingCommand, connection: Connection): boolean
 }

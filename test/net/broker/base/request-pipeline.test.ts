@@ -62,6 +62,7 @@ test('a frame goes to the byte handler first, and is decoded when that declines 
 test('a check sees every request before all handlers, and refuses it with its code', async () => {
   const hotRoute: HotRoute = [CODE, () => expect.unreachable('nobody has checked this')]
   const pipeline = pipelineOf([{ routes: [route], hotRoutes: [hotRoute] }], {
+    wouldPass: () => true,
     passes: () => false,
     check: ({ extFields }) => {
       if (extFields.get('user') !== 'anna') throw new BrokerError(REFUSED, 'no permission')
