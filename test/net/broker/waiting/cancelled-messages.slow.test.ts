@@ -46,7 +46,7 @@ test('a cancelled message never comes, but those beside it do', async () => {
   expect(await cancelWaiting(running, 'timed first')).toMatchObject({ outcome: 'CANCELLED_BEFORE' })
   expect(await deliveredIds(running, clock)).toEqual(rest)
 
-  expect(await listWaiting(running, {})).toEqual({ messages: [], next: undefined })
+  expect(await listWaiting(running, {})).toEqual({ messages: [], isFiltered: false })
   const outcomes = {
     'timed first': 'CANCELLED_BEFORE',
     'delayed first': 'CANCELLED_BEFORE',
