@@ -222,6 +222,27 @@ export const STORE_FILES = {
     content: 'unconsumed messages that retention took, by group and topic',
     withNewLog: 'kept',
   },
+  'agena/offset-moves.json': {
+    ...TABLE,
+    kind: 'progress',
+    content: 'when the offsets of lagging groups last moved',
+    group: 'offsets',
+    isTierExtra: true,
+  },
+  'agena/topic-reads.json': {
+    ...TABLE,
+    kind: 'progress',
+    content: 'how far topics were read without a group',
+    group: 'offsets',
+    isTierExtra: true,
+  },
+  'agena/dead-letters.json': {
+    ...TABLE,
+    kind: 'progress',
+    content: 'the dead letters that are finished or moved',
+    group: 'offsets',
+    isTierExtra: true,
+  },
   'agena/lite-evictions.json': {
     ...TABLE,
     kind: 'progress',

@@ -244,9 +244,14 @@ export class CommitLog {
    * let an old segment be deleted, which frees more than they need.
    */
   appendDespiteShortage(source: RecordSource, tail: QueueTail): AppendOutcome {
+    return this.despiteShortage(() => this.append(source, tail))
+  }
+
+  /** @internal Like {@link appendDespiteShortage}, for any kind of append. */
+  despiteShortage(append: () => AppendOutcome): AppendOutcome {
     this.#isUrgent = true
     try {
-      const outcome = this.append(source, tail)
+      const outcome = append()
       if (outcome === AppendOutcome.APPENDED) this.#urgentWriteNumber = this.#writeNumber
       return outcome
     } finally {

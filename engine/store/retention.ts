@@ -66,6 +66,10 @@ export interface RetentionFacts {
   readonly logBytes?: number
   /** A tier keeps deleted segments readable, so they go even if none expires. @default false */
   readonly isTiered?: boolean
+  /** @default 1, as if the log could use every free byte */
+  readonly segmentBytes?: number
+  /** With less room for the log than this, the disk needs space. @default 0 */
+  readonly keptBytes?: number
 }
 
 /** Why a segment is deleted. */
@@ -76,6 +80,10 @@ export interface RetentionDecision {
   readonly deletion: DeletionReason | undefined
   /** The disk is nearly full: check it more often, and prepare the oldest segment for deletion. */
   readonly isTight: boolean
+  /** Sends are rejected soon, or already, unless a segment is deleted. */
+  readonly needsSpace: boolean
+  /** The oldest segment is older than the retention time. */
+  readonly isExpired: boolean
   /** Why to refuse messages; undefined while there is enough space. */
   readonly shortage: StoreError | undefined
 }
@@ -97,10 +105,12 @@ export function decideRetention(rules: RetentionRules, facts: RetentionFacts): R
   const isBelowFloor =
     space.availableBytes < rules.diskFreeBytesMin ||
     facts.space.availableBytes - wantedBytes < rules.diskFreeBytesMin
-  const isRoomNeeded =
-    rules.expire &&
-    rules.cleanFileForcibly &&
-    (isBelowFloor || usedPercent > clamp(rules.diskCleanForciblyPercent, CLEAN_FORCIBLY_PERCENTS))
+  const isCramped = growthBytes(rules, facts) < (facts.keptBytes ?? 0)
+  const isCrowded =
+    isBelowFloor ||
+    isCramped ||
+    usedPercent > clamp(rules.diskCleanForciblyPercent, CLEAN_FORCIBLY_PERCENTS)
+  const isRoomNeeded = rules.expire && rules.cleanFileForcibly && isCrowded
   const mayGo = (rules.expire || isTiered) && facts.isOldestFree
   const isFilling = usedPercent > clamp(rules.diskMaxUsedPercent, MAX_USED_PERCENTS)
   const isNearFloor = space.availableBytes < FLOORS_AHEAD * rules.diskFreeBytesMin
@@ -110,6 +120,7 @@ export function decideRetention(rules: RetentionRules, facts: RetentionFacts): R
     facts.shortage !== undefined ||
     isFilling ||
     isBelowFloor ||
+    isCramped ||
     parseHoursOfDay(rules.deleteWhen)?.includes(new Date(facts.nowMs).getHours()) === true
   const isExpired = facts.nowMs >= facts.oldestModifiedMs + rules.fileReservedMs
   let deletion: DeletionReason | undefined
@@ -122,17 +133,37 @@ export function decideRetention(rules: RetentionRules, facts: RetentionFacts): R
   // With a tier, nothing is gained by waiting until sends are nearly rejected.
   else if (mayGo && (isRoomNeeded || (isTiered && isTight))) deletion = 'space'
   const full = isOverLimit && rules.whenFull === 'refuse' ? fullError(rules) : undefined
-  const shortage = shortageOf(rules, facts, disk) ?? facts.shortage ?? full
-  return { deletion, isTight: isTight || isDropping || isRoomNeeded, shortage }
+  const ofDisk = shortageOf(rules, facts, disk) ?? facts.shortage
+  return {
+    deletion,
+    isTight: isTight || isDropping || isRoomNeeded,
+    needsSpace: isCrowded || ofDisk !== undefined,
+    isExpired,
+    shortage: ofDisk ?? full,
+  }
 }
 
 /** How far the log can grow beyond the limit for sends, and still leave the minimum free. */
 export function roomBytes(rules: RetentionRules, facts: RetentionFacts): number {
-  const { space, queueSpace = space, reservedBytes, shortage, logBytes = 0 } = facts
+  const { space, queueSpace = space, shortage, logBytes = 0 } = facts
   if (shortage !== undefined || queueSpace.availableBytes < rules.diskFreeBytesMin) return 0
-  const freeBytes = space.availableBytes + reservedBytes - rules.diskFreeBytesMin
   const isLimited = rules.logBytesMax > 0 && rules.whenFull === 'refuse'
-  return Math.max(0, Math.min(freeBytes, isLimited ? rules.logBytesMax - logBytes : Infinity))
+  const allowedBytes = isLimited ? rules.logBytesMax - logBytes : Infinity
+  return Math.max(0, Math.min(growthBytes(rules, facts), allowedBytes))
+}
+
+/** The unwritten part of the log's segments, and the whole segments that still fit on the disk. */
+function growthBytes(rules: RetentionRules, facts: RetentionFacts): number {
+  const { space, reservedBytes, segmentBytes = 1 } = facts
+  const spareBytes = space.availableBytes - rules.diskFreeBytesMin
+  if (spareBytes < 0) return Math.max(0, reservedBytes + spareBytes)
+  return reservedBytes + spareBytes - (spareBytes % segmentBytes)
+}
+
+/** The error for sends while the last room is kept for the writes that release a segment. */
+export function lastRoomError(leftBytes: number): StoreError {
+  const room = `the last ${byteText(leftBytes)} for the log are kept for retries and deliveries`
+  return new StoreError('STORE_SPACE_SHORT', `not enough free disk space: ${room}`)
 }
 
 /** The error for a message that would exceed the size limit. */
@@ -233,7 +264,7 @@ const UNITS = [
 ] as const
 
 /** Formats a size as in `1.5 GiB`. */
-function byteText(bytes: number): string {
+export function byteText(bytes: number): string {
   const [size, name] = UNITS.find(([least]) => bytes >= least) ?? [1, 'B']
   return size === 1 ? `${Math.max(0, bytes)} B` : `${(bytes / size).toFixed(1)} ${name}`
 }

@@ -171,7 +171,8 @@ export interface StoreOptions {
    */
   readonly diskWarningLevelPercent?: number | undefined
   /**
-   * Whether segments may be deleted early to free space.
+   * Whether segments may be deleted early to free space. A broker without this setting (auto)
+   * deletes only consumed messages early.
    * @default true (RocketMQ `cleanFileForciblyEnable`)
    */
   readonly cleanFileForcibly?: boolean | undefined

@@ -25,6 +25,7 @@ import { GroupConflicts } from './clients/group-conflicts.ts'
 import { openClients } from './clients/open-clients.ts'
 import type { GroupMember } from './failover/group-member.ts'
 import { ConsumerFilters } from './filter/consumer-filters.ts'
+import { LetterLedger } from './letters/letter-ledger.ts'
 import { RateLimits } from './limits/rate-limits.ts'
 import type { NetworkThreads } from './network/network-threads.ts'
 import { ConsumerOffsets } from './offsets/consumer-offsets.ts'
@@ -99,6 +100,8 @@ export interface BrokerContext extends BrokerSurroundings {
   readonly stats: BrokerStats
   /** Counts the unconsumed messages that groups lose. */
   readonly retention: Retention
+  /** Which dead letters are finished. */
+  readonly ledger: LetterLedger
   /** Users and what they may do. */
   readonly access: AccessTables
   /** Decides what requests may do. */
@@ -180,8 +183,9 @@ export function openContext(
   const services = { config, store, clients, durability, stats, logger }
   const openExpiry = (onExpiring: OnExpiring) => new TopicExpiry(store, onExpiring)
   const retention = new Retention({ ...tables, ...services, openExpiry })
+  const ledger = new LetterLedger({ store, topics, deletions, retention, logger })
   const writing = { decisions, durability, newTopics, sharing, writer }
   const checks = { guard, slaveAccess: new SlaveAccess({ config, guard }), scanner, frameGuard }
-  const others = { nameServers, conflicts, retention }
+  const others = { nameServers, conflicts, retention, ledger }
   return { ...surroundings, ...tables, ...services, ...writing, ...checks, ...others }
 }

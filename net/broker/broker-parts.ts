@@ -34,6 +34,8 @@ import { revokedClients } from './clients/revoked-clients.ts'
 import { laggingReplica } from './failover/lost-tail.ts'
 import { makeNewTopics } from './failover/new-topics.ts'
 import { GrpcEndpoint } from './grpc/grpc-endpoint.ts'
+import { LetterKeeper } from './letters/letter-keeper.ts'
+import { letterRoutes } from './letters/letter-routes.ts'
 import { rateLimitRoutes } from './limits/rate-limit-routes.ts'
 import { Evictions } from './lite/evictions.ts'
 import { type LiteAdminParts, liteAdminRoutes } from './lite/lite-admin-routes.ts'
@@ -127,6 +129,7 @@ export class BrokerParts implements Closable {
   readonly #delays: DelayTables
   readonly #evictions: Evictions | undefined
   readonly #timer: TimerService
+  readonly #letters: LetterKeeper
   /** Only a master has them. */
   #transactions: Transactions | undefined
   #sends: SendOperation | undefined
@@ -180,6 +183,7 @@ export class BrokerParts implements Closable {
     this.#evictions = light && new Evictions(context.store.layout.work, context.logger)
     context.store.holds.add('waiting messages', new WaitingMessagesHold(context, this.#delays))
     this.#timer = new TimerService(context)
+    this.#letters = new LetterKeeper(context)
     const hasReplicas = () => context.sharing !== undefined || this.#role.isReplicated
     this.#accessControl = new AccessControl({ ...context, isReplicated: hasReplicas })
     this.#shared = this.#openShared(context, liteAdmin)
@@ -266,6 +270,7 @@ export class BrokerParts implements Closable {
       new ReplicatedOffsets(context),
       reused,
       context.groupTopics,
+      this.#letters,
       context.retention,
       new UnsupportedTopics(context),
       new HoldReport(context),
@@ -381,6 +386,7 @@ export class BrokerParts implements Closable {
       sends,
       strandedWarnings(context),
       { routes: retryRoutes({ ...context, putHooks }) },
+      { routes: letterRoutes({ ...context, letters: this.#letters }) },
       pops,
       new ReceiveRoutes({ ...context, pops }),
       ackRoutes({ ...context, pops }),

@@ -2,7 +2,7 @@
 import { describeError } from '../../engine/base/errors.ts'
 import { storeDisk } from '../../engine/file/store-writes.ts'
 import { declareNeeded, type NeededFrom } from '../../engine/store/needed-records.ts'
-import type { Holder, QueueKey, SegmentRange } from '../../workers/store/store.ts'
+import type { Holder, Question, QueueKey, SegmentRange } from '../../workers/store/store.ts'
 import { SCHEDULE_TOPIC, TIMER_TOPIC, TRANSACTION_HALF_TOPIC } from '../protocol/system-topics.ts'
 import { whenAllFlushed } from './base/durability.ts'
 import type { BrokerContext } from './broker-context.ts'
@@ -12,39 +12,50 @@ import { highestUsedLevel } from './schedule/schedule-service.ts'
 import type { TimerService } from './timer/timer-service.ts'
 import { TRANSACTION_GROUP } from './transaction/transaction-progress.ts'
 
-const UNTIL = {
-  [SCHEDULE_TOPIC]: 'delayed messages or retries hold the oldest segment until they are due',
-  [TRANSACTION_HALF_TOPIC]:
-    'open transactions hold the oldest segment until their producers end them',
+const WAITING = {
+  [SCHEDULE_TOPIC]: {
+    claim: 'delayed message',
+    reason:
+      'delayed messages or retries hold the oldest segment until they are due: wait for that, ' +
+      'or cancel them (agena timer cancel)',
+  },
+  [TRANSACTION_HALF_TOPIC]: {
+    claim: 'open transaction',
+    reason:
+      'open transactions hold the oldest segment: start a producer of their group, or decide ' +
+      'them (agena transaction list, and then commit or rollback)',
+  },
 } as const
 
+type HoldContext = Pick<BrokerContext, 'store' | 'offsets' | 'retention'>
+
 /**
- * With `keepUnconsumedMessages`, a message that waits for its delay level or its commit is
- * unconsumed too. It goes by the saved progress, which slaves copy. Scheduled messages need no such
- * hold, since the timer moves them.
+ * A message that waits for its delay level or its commit is unconsumed too. It goes by the saved
+ * progress, which slaves copy. Scheduled messages need no such hold, since the timer moves them.
  */
 export class WaitingMessagesHold implements Holder {
-  readonly #context: Pick<BrokerContext, 'store' | 'offsets' | 'config'>
+  readonly #context: HoldContext
   readonly #delays: DelayTables
   /** Look-ups, on the disk or in a tier, of where the queues cross `#endOffset`. */
   readonly #lookUps = new Map<QueueKey, { result?: PromiseSettledResult<number> }>()
   #endOffset = -1
 
-  constructor(context: Pick<BrokerContext, 'store' | 'offsets' | 'config'>, delays: DelayTables) {
+  constructor(context: HoldContext, delays: DelayTables) {
     this.#context = context
     this.#delays = delays
   }
 
-  holds({ endOffset }: SegmentRange): boolean | string {
-    const { store, config } = this.#context
-    if (!config.keepUnconsumedMessages) return false
+  holds({ endOffset }: SegmentRange, { occasion }: Question): boolean | string {
+    const { store, retention } = this.#context
     try {
       for (const [topic, queueId, offset] of this.#progress()) {
+        const { claim, reason } = WAITING[topic]
+        if (!retention.rules.keeps(claim, occasion)) continue
         if (offset >= store.maxQueueOffset(topic, queueId)) continue
         const end = this.#endOf(store.tail(topic, queueId), endOffset)
         if (end === undefined) return true
         if (Math.max(offset, store.reads.minOffsetSync(topic, queueId)) >= end) continue
-        return `${UNTIL[topic]}: wait for that, or set keepUnconsumedMessages=false`
+        return `${reason}, or set keepUnconsumedMessages=false`
       }
       return false
     } catch (error) {
@@ -53,7 +64,7 @@ export class WaitingMessagesHold implements Holder {
     }
   }
 
-  *#progress(): Generator<readonly [topic: keyof typeof UNTIL, queueId: number, offset: number]> {
+  *#progress(): Generator<readonly [topic: keyof typeof WAITING, queueId: number, offset: number]> {
     const { store, offsets } = this.#context
     for (let level = highestUsedLevel(store); level > 0; level -= 1) {
       yield [SCHEDULE_TOPIC, queueIdOf(level), this.#delays.offsets.saved.get(level) ?? 0]

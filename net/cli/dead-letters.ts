@@ -1,213 +1,265 @@
-/** The work of `agena dlq`: reads a group's dead letters, sends them again, or makes one. */
+/** The work of `agena dlq`: reads, resends and purges the unfinished dead letters of groups. */
 
 import process from 'node:process'
-import { CommanderError } from 'commander'
 import { counted } from '../../engine/base/printable.ts'
-import { lightNameOf } from '../../engine/format/light-names.ts'
-import { isRefusal } from '../client/admin/admin-calls.ts'
+import { PropertyName } from '../../engine/format/message-const.ts'
 import {
-  AdminClient,
-  type BrokerAddress,
-  ClientError,
-  type QueueStatus,
-  type ReceivedMessage,
-} from '../client/admin/index.ts'
-import { skipMessage } from '../client/admin/skip-message.ts'
+  finishLetters,
+  type Letter,
+  type LetterQueue,
+  letterQueuesAt,
+  lettersOf,
+  rangeOf,
+} from '../client/admin/dead-letters.ts'
+import { AdminClient, ClientError, type ReceivedMessage } from '../client/admin/index.ts'
+import { inParallel } from '../client/instance/in-parallel.ts'
 import { DeadLetterSender, originOf } from '../client/producer/dead-letter.ts'
-import { ResponseCode } from '../protocol/response-code.ts'
+import { historyOf } from '../protocol/dead-letters.ts'
+import { addRange, type OffsetRange } from '../protocol/offset-ranges.ts'
 import { DEAD_LETTER_PREFIX } from '../protocol/system-topics.ts'
-import { MASTER_ID } from '../protocol/topic-route.ts'
 import { clusterOptions } from './cluster-options.ts'
-import { reportMissingMasters } from './missing-masters.ts'
+import { isIncomplete, mastersIn, reportIncomplete } from './missing-masters.ts'
 import { exitWithOutput } from './output-errors.ts'
 import { printLine, printMessage, printRow } from './print-message.ts'
+import { sayWhich } from './skip-message.ts'
 
-/** Options of `agena dlq list` and `read`. */
-export interface DeadLetterArguments {
+/** A letter has to match all of these. */
+export interface Selection {
   readonly namesrv: string
   readonly id?: readonly string[]
+  readonly key?: readonly string[]
+  /** Bounds of the time at which it became a dead letter, in ms since 1970. */
+  readonly since?: number
+  readonly until?: number
+}
+
+/** Options of `agena dlq list` and `read`. */
+export interface DeadLetterArguments extends Selection {
   readonly count?: number
   readonly json?: boolean
 }
 
-/** Options of `agena dlq resend`. */
-export interface ResendArguments {
-  readonly namesrv: string
-  readonly id?: readonly string[]
+/** Options of `agena dlq purge`. */
+export interface PurgeArguments extends Selection {
   readonly all?: boolean
+}
+
+/** Options of `agena dlq resend`. */
+export interface ResendArguments extends PurgeArguments {
   readonly toTopic?: boolean
 }
 
-/** Options of `agena dlq skip`. */
-export interface SkipArguments {
-  readonly namesrv: string
-  readonly topic: string
-  readonly queue?: number
-  readonly liteTopic?: string
-  readonly broker?: string
-  readonly offset?: number
-  readonly dryRun?: boolean
-}
-
-const PAGE_COUNT = 32
-
-/** Prints a line about each dead letter. */
-export async function listDeadLetters(group: string, options: DeadLetterArguments): Promise<void> {
-  await printEach(group, options, async (message) => {
-    const { messageId, storeTimestampMs, reconsumeTimes, keys } = message
-    const { originTopic, originMessageId } = originOf(message)
-    const storeTime = new Date(storeTimestampMs).toISOString()
-    const facts = { storeTime, messageId, reconsumeTimes, originTopic, originMessageId, keys }
-    if (options.json === true) await printLine(JSON.stringify(facts))
-    else await printRow(Object.values({ ...facts, keys: keys.join(',') }))
+/** Prints a line about each dead letter. @param group @default all groups, which the lines name */
+export async function listDeadLetters(
+  group: string | undefined,
+  options: DeadLetterArguments,
+): Promise<void> {
+  await printEach(group, options, async ({ message, queue }) => {
+    const { messageId, properties, reconsumeTimes, keys } = message
+    const storeTime = new Date(historyOf(message).firstMs).toISOString()
+    const facts = { storeTime, messageId, reconsumeTimes, ...originOf(message), keys }
+    const liteTopic = properties.get(PropertyName.LITE_TOPIC)
+    if (options.json === true) {
+      return printLine(JSON.stringify({ ...facts, liteTopic, group: queue.group }))
+    }
+    return printRow([
+      ...(group === undefined ? [queue.group] : []),
+      ...Object.values({ ...facts, keys: keys.join(',') }),
+      ...(liteTopic === undefined ? [] : [`lite-topic=${liteTopic}`]),
+    ])
   })
 }
 
 /** Prints the dead letters. */
 export async function readDeadLetters(group: string, options: DeadLetterArguments): Promise<void> {
-  await printEach(group, options, (message) =>
+  await printEach(group, options, ({ message }) =>
     printMessage(message, options.json === true, originOf(message)),
   )
 }
 
-/** {@link eachDeadLetter}, with a message on standard error when there is none. */
 async function printEach(
-  group: string,
+  group: string | undefined,
   options: DeadLetterArguments,
-  print: (message: ReceivedMessage) => Promise<unknown>,
+  print: (letter: Letter) => Promise<unknown>,
 ): Promise<void> {
   exitWithOutput()
-  let count = 0
-  await eachDeadLetter(group, options, async (message) => {
-    count += 1
-    await print(message)
-  })
-  const which = options.id === undefined ? 'no dead letters' : 'no such dead letters'
-  if (count === 0) process.stderr.write(`${group} has ${which}\n`)
-}
-
-/** Sends dead letters again, and prints the topic and the new id of each. */
-export async function resendDeadLetters(group: string, options: ResendArguments): Promise<void> {
-  if ((options.id === undefined) === (options.all !== true)) throw sayWhich('--id or --all')
-  await using sender = new DeadLetterSender(clusterOptions(options.namesrv))
-  let sentCount = 0
-  const isAll = await eachDeadLetter(group, options, async (message) => {
-    const { offsetMessageId, queue } = await sender.send(message, group, options.toTopic === true)
-    await printRow([message.messageId, queue.topic, offsetMessageId])
-    sentCount += 1
-  })
-  process.stderr.write(`sent ${counted(sentCount, 'dead letter')} of ${group} again\n`)
-  if (!isAll) throw missing(group)
-}
-
-/** Skips the next message of a group in a queue, and prints its place and id. */
-export async function skipToDeadLetters(group: string, options: SkipArguments): Promise<void> {
-  const { dryRun: isDryRun = false, liteTopic, offset, queue } = options
-  if ((queue === undefined) === (liteTopic === undefined)) throw sayWhich('--queue or --lite-topic')
-  const topic = liteTopic === undefined ? options.topic : lightNameOf(options.topic, liteTopic)
-  const header = { group, topic, queueId: queue ?? 0, offset }
   await using admin = new AdminClient(clusterOptions(options.namesrv))
-  const results = await Promise.allSettled(
-    (await mastersOf(admin, options)).map(async (broker) => {
-      return { broker, next: await skipMessage(admin, broker, { ...header, isDryRun: true }) }
+  let count = 0
+  for await (const letter of selected(admin, await queuesOf(admin, group), options)) {
+    await print(letter)
+    count += 1
+    if (count === options.count) return
+  }
+  if (count > 0 || isIncomplete()) return
+  const which = isNarrowed(options) ? 'such dead letters' : 'dead letters'
+  process.stderr.write(group === undefined ? `no group has ${which}\n` : `${group} has no ${which}\n`)
+}
+
+/** Sends dead letters again and finishes them. Prints the topic and the new id of each. */
+export async function resendDeadLetters(group: string, options: ResendArguments): Promise<void> {
+  checkSelection(options)
+  await using admin = new AdminClient(clusterOptions(options.namesrv))
+  await using sender = new DeadLetterSender(clusterOptions(options.namesrv))
+  const queues = (await queuesOf(admin, group)).filter(({ unfinished }) => unfinished.length > 0)
+  for (const queue of queues) {
+    // A letter that is resent and cannot be finished would be delivered again by the next command.
+    if (queue.canFinish) await finishLetters(admin, queue, [])
+    else process.stderr.write(`warning: ${queue.brokerName} keeps dead letters after a resend\n`)
+  }
+  const finisher = new Finisher(admin)
+  const wanted = new WantedIds(options)
+  let sentCount = 0
+  try {
+    for await (const letter of selected(admin, queues, options)) {
+      const { message } = letter
+      // Earlier releases left a letter for each resend. The id is delivered once.
+      const isRepeat = options.id !== undefined && !wanted.take(message)
+      const sent = isRepeat ? undefined : await sender.send(message, group, options.toTopic === true)
+      if (letter.queue.canFinish) finisher.add(letter)
+      if (sent === undefined) continue
+      sentCount += 1
+      await printRow([message.messageId, sent.queue.topic, sent.offsetMessageId])
+    }
+  } finally {
+    await finisher.end()
+  }
+  summarize(`sent ${counted(sentCount, 'dead letter')} of ${group} again`)
+  wanted.assertAllTaken(group)
+}
+
+/** Finishes dead letters without a delivery. */
+export async function purgeDeadLetters(group: string, options: PurgeArguments): Promise<void> {
+  checkSelection(options)
+  await using admin = new AdminClient(clusterOptions(options.namesrv))
+  const queues = (await queuesOf(admin, group)).filter(({ unfinished }) => unfinished.length > 0)
+  const finisher = new Finisher(admin)
+  const wanted = new WantedIds(options)
+  let count = 0
+  if (options.all === true) {
+    for (const queue of queues) count += await finishLetters(admin, queue, queue.unfinished)
+  } else {
+    try {
+      for await (const letter of selected(admin, queues, options)) {
+        wanted.take(letter.message)
+        finisher.add(letter)
+      }
+    } finally {
+      count = await finisher.end()
+    }
+  }
+  summarize(`purged ${counted(count, 'dead letter')} of ${group}`)
+  wanted.assertAllTaken(group)
+}
+
+function summarize(text: string): void {
+  process.stderr.write(`${text}${isIncomplete() ? ', but other brokers may have more' : ''}\n`)
+}
+
+function isNarrowed({ id, key, since, until }: Selection): boolean {
+  return (id ?? key ?? since ?? until) !== undefined
+}
+
+function checkSelection(options: PurgeArguments): void {
+  if (isNarrowed(options) !== (options.all === true)) return
+  throw sayWhich('--id or --all, or a selection by --key, --since and --until')
+}
+
+/** Asks the masters themselves, since a route may lack a new topic. Reports those that fail. */
+async function queuesOf(admin: AdminClient, group: string | undefined): Promise<LetterQueue[]> {
+  const topic = group === undefined ? undefined : DEAD_LETTER_PREFIX + group
+  const answers = await inParallel(await mastersIn(admin, { topic }), (broker) =>
+    letterQueuesAt(admin, broker, group).catch((error: unknown) => {
+      if (!(error instanceof ClientError)) throw error
+      reportIncomplete(error)
+      return { isKnown: false, queues: [] }
     }),
   )
-  const failures = results.flatMap((one) => (one.status === 'rejected' ? [one.reason] : []))
-  // A broker that has not answered, or cannot skip the message, may have the one that is meant.
-  const doubt: unknown = failures.find((error) => !isNotThere(error))
-  const found = results.flatMap((one) => (one.status === 'fulfilled' ? [one.value] : []))
-  if (doubt !== undefined || found.length === 0) throw doubt ?? failures[0]
-  if (found.length > 1) {
-    const places = found.map(({ broker, next }) => `${broker.brokerName} (offset ${next.offset})`)
-    throw sayWhich(`--broker ${places.join(' or ')}`)
+  if (!isIncomplete() && !answers.some(({ isKnown }) => isKnown)) {
+    if (answers.length === 0) throw new ClientError('CLIENT_BROKER_NOT_FOUND', 'no master is running')
+    throw new ClientError('CLIENT_OPTION_INVALID', `no broker has a group named ${group}`)
   }
-  const { broker, next } = found[0]!
-  if (!isDryRun) await skipMessage(admin, broker, { ...header, offset: next.offset })
-  await printRow([broker.brokerName, liteTopic ?? header.queueId, next.offset, next.msgId])
-  const verb = isDryRun ? 'would become' : 'is now'
-  process.stderr.write(`this message ${verb} a dead letter of ${group}\n`)
+  const queues = answers.flatMap((answer) => answer.queues)
+  return queues.sort((left, right) => left.group.localeCompare(right.group))
 }
 
-/** @throws {ClientError} `CLIENT_BROKER_NOT_FOUND` when a broker in question has none */
-async function mastersOf(
+async function* selected(
   admin: AdminClient,
-  { broker, topic }: SkipArguments,
-): Promise<BrokerAddress[]> {
-  const { brokerDatas } = await admin.topics.route(topic)
-  const names = broker === undefined ? brokerDatas.map(({ brokerName }) => brokerName) : [broker]
-  return names.map((brokerName) => {
-    const address = brokerDatas
-      .find((one) => one.brokerName === brokerName)
-      ?.brokerAddrs.get(MASTER_ID)
-    if (address !== undefined) return { brokerName, brokerId: MASTER_ID, address }
-    const all = brokerDatas.map((one) => one.brokerName).join(', ')
-    const message = `${topic} has no master named ${brokerName}; its brokers are ${all}`
-    throw new ClientError('CLIENT_BROKER_NOT_FOUND', message)
-  })
-}
-
-function isNotThere(error: unknown): boolean {
-  return [ResponseCode.NO_MESSAGE, ResponseCode.TOPIC_NOT_EXIST].some((code) =>
-    isRefusal(error, code),
-  )
-}
-
-function sayWhich(choices: string): CommanderError {
-  process.stderr.write(`error: say which: ${choices}\n`)
-  return new CommanderError(1, 'agena.dlq.which', `say which: ${choices}`)
-}
-
-/**
- * Calls `take` for each of the selected dead letters, the oldest first.
- * @returns false when no dead letter has one of the ids
- */
-async function eachDeadLetter(
-  group: string,
-  { namesrv, id, count = Number.POSITIVE_INFINITY }: DeadLetterArguments,
-  take: (message: ReceivedMessage) => Promise<void>,
-): Promise<boolean> {
-  const wanted = id === undefined ? undefined : new Set(id)
-  let leftCount = count
-  for await (const message of deadLettersOf(group, namesrv)) {
-    if (leftCount === 0) break
-    const names = [message.messageId, message.offsetMessageId, originOf(message).originMessageId]
-    if (wanted !== undefined && !names.some((name) => wanted.has(name))) continue
-    for (const name of names) wanted?.delete(name)
-    leftCount -= 1
-    await take(message)
-  }
-  return wanted === undefined || wanted.size === 0
-}
-
-/** All dead letters of the group at this moment. */
-async function* deadLettersOf(
-  group: string,
-  namesrv: string,
-): AsyncGenerator<ReceivedMessage, void, undefined> {
-  await using admin = new AdminClient(clusterOptions(namesrv))
-  await reportMissingMasters(admin, { topic: DEAD_LETTER_PREFIX + group })
-  for (const queue of await queuesOf(admin, DEAD_LETTER_PREFIX + group)) {
-    let offset = queue.minOffset
-    while (offset < queue.maxOffset) {
-      const { messages, nextOffset } = await admin.messages.read(queue, offset, PAGE_COUNT)
-      for (const message of messages) if (message.queueOffset < queue.maxOffset) yield message
-      if (nextOffset <= offset) break
-      offset = nextOffset
+  queues: readonly LetterQueue[],
+  { id, key, since = 0, until = Number.POSITIVE_INFINITY }: Selection,
+): AsyncGenerator<Letter> {
+  const [ids, keys] = [id && new Set(id), key && new Set(key)]
+  for (const queue of queues) {
+    if (queue.unfinished.length === 0) continue
+    for await (const letter of lettersOf(admin, queue)) {
+      const { message } = letter
+      const { firstMs } = historyOf(message)
+      if (firstMs < since || firstMs > until) continue
+      if (ids !== undefined && !idsOf(message).some((one) => ids.has(one))) continue
+      if (keys === undefined || message.keys.some((one) => keys.has(one))) yield letter
     }
   }
 }
 
-/** A group without dead letters has no topic for them. */
-async function queuesOf(admin: AdminClient, topic: string): Promise<readonly QueueStatus[]> {
-  try {
-    return (await admin.topics.status(topic)).queues
-  } catch (error) {
-    if (error instanceof ClientError && error.code === 'CLIENT_TOPIC_NOT_FOUND') return []
-    throw error
+function idsOf(message: ReceivedMessage): string[] {
+  return [message.messageId, message.offsetMessageId, originOf(message).originMessageId]
+}
+
+/** The ids of `--id` that no letter has had so far. */
+class WantedIds {
+  readonly #ids: Set<string>
+
+  constructor({ id }: Selection) {
+    this.#ids = new Set(id)
+  }
+
+  /** @returns whether the letter is the first with one of them */
+  take(message: ReceivedMessage): boolean {
+    return idsOf(message).filter((id) => this.#ids.delete(id)).length > 0
+  }
+
+  assertAllTaken(group: string): void {
+    if (this.#ids.size === 0 || isIncomplete()) return
+    const message = `${group} has no dead letter of some of the ids that were given`
+    throw new ClientError('CLIENT_OPTION_INVALID', `${message}: ${[...this.#ids].join(', ')}`)
   }
 }
 
-function missing(group: string): ClientError {
-  const message = `${group} has no dead letter of some of the ids that were given`
-  return new ClientError('CLIENT_OPTION_INVALID', message)
+/** Finishes letters while the command goes on. Each request has those since the last one. */
+class Finisher {
+  readonly #admin: AdminClient
+  readonly #waiting = new Map<LetterQueue, OffsetRange[]>()
+  #running: Promise<void> | undefined
+  #failure: { readonly error: unknown } | undefined
+  #count = 0
+
+  constructor(admin: AdminClient) {
+    this.#admin = admin
+  }
+
+  /** @throws as {@link end}, for an earlier letter */
+  add({ message, queue }: Letter): void {
+    addRange(this.#waiting.getOrInsert(queue, []), rangeOf(message))
+    if (this.#failure !== undefined) throw this.#failure.error
+    this.#running ??= this.#run()
+  }
+
+  /** @returns the number of letters that it has finished. @throws {ClientError} as any request */
+  async end(): Promise<number> {
+    await this.#running
+    if (this.#failure !== undefined) throw this.#failure.error
+    return this.#count
+  }
+
+  async #run(): Promise<void> {
+    try {
+      for (const [queue, offsets] of this.#waiting) {
+        this.#waiting.delete(queue)
+        const count = await finishLetters(this.#admin, queue, offsets)
+        this.#count += count
+      }
+    } catch (error) {
+      this.#failure = { error }
+    }
+    this.#running = undefined
+  }
 }

@@ -14,6 +14,7 @@ export interface MessageRow {
   readonly bodyStart: string
   /** How often it was delivered to a group before. */
   readonly retryCount: number
+  readonly liteTopic?: string | undefined
   /** Of a dead letter: the topic it was sent to. */
   readonly originTopic: string
 }

@@ -296,6 +296,14 @@ const RULES = [
     action: 'Free disk space, or shorten the retention (fileReservedTime).',
   },
   {
+    name: 'LogHeld',
+    expression: 'agena_log_held > 0',
+    duration: '1m',
+    severity: 'warning',
+    summary: `${BROKER} cannot delete its oldest segment, because of {{ $labels.owner }}`,
+    action: 'logHold in agena admin brokerStatus names the holder and the ways out.',
+  },
+  {
     name: 'TierFails',
     expression: 'max without (check, code) (agena_health_problem{check="tier", code!="TIER_SLOW"})',
     duration: '5m',
@@ -387,8 +395,8 @@ const RULES = [
     expression: 'agena_consumer_at_risk_messages > 0',
     duration: '1m',
     severity: 'critical',
-    summary: `${GROUP} has {{ $value | printf "%.0f" }} messages of ${TOPIC} near their deletion`,
-    action: 'Let the group catch up, extend the retention, or delete the group if it is unused.',
+    summary: `${GROUP} has {{ $value | printf "%.0f" }} old messages of ${TOPIC} to consume`,
+    action: 'They fill the disk, or will be lost. Let the group catch up, reset it, or delete it.',
   },
   {
     name: 'UnconsumedMessagesLost',
@@ -433,7 +441,15 @@ const RULES = [
     duration: '0m',
     severity: 'warning',
     summary: `${GROUP} has new dead letters`,
-    action: 'List and resend them with agena dlq.',
+    action: 'List, resend or purge them with agena dlq.',
+  },
+  {
+    name: 'DeadLettersPileUp',
+    expression: 'agena_moved_dead_letters_ratio >= 0.5',
+    duration: '0m',
+    severity: 'warning',
+    summary: `old dead letters take {{ $value | humanizePercentage }} of their space on ${BROKER}`,
+    action: 'Resend or purge them with agena dlq. Beyond a tenth of the disk, the oldest expire.',
   },
 ] as const satisfies readonly Alert[]
 

@@ -187,7 +187,17 @@ export const SEND_BACKS: Table = {
 
 export const DEAD_LETTERS: Table = {
   labels: ['consumer_group', 'is_system'],
-  columns: [counter('rocketmq_send_to_dlq_messages_total', 'Dead letters of the group.')],
+  columns: [
+    counter('rocketmq_send_to_dlq_messages_total', 'Dead letters of the group.'),
+    gauge('agena_dead_letters', 'Dead letters that are not resent, purged or consumed.'),
+  ],
+}
+
+export const MOVED_LETTERS: Table = {
+  labels: [],
+  columns: [
+    gauge('agena_moved_dead_letters_ratio', 'Share of their space that moved dead letters take.'),
+  ],
 }
 
 /** How far groups are in a topic. */
@@ -387,6 +397,7 @@ export const TABLES: readonly Table[] = [
   DELIVERIES,
   SEND_BACKS,
   DEAD_LETTERS,
+  MOVED_LETTERS,
   PROGRESS,
   QUEUES,
   LOSSES,

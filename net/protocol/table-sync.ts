@@ -29,6 +29,24 @@ export interface KnownTable {
   readonly changedKeys: string[]
 }
 
+/** The disk of a slave that is nearly full. */
+export interface SlaveRoom {
+  /** Why it does not copy sends; undefined while it does. */
+  readonly shortage: string | undefined
+  /** Its log can grow up to this physical offset. */
+  readonly endOffset: number
+  /** Its oldest segment, if it keeps that only for the consumers of its master. */
+  readonly wanted: { readonly endOffset: number; readonly isExpired: boolean } | undefined
+}
+
+/** The answer to {@link SlaveRoom}. */
+export interface MasterRoom {
+  /** The master's consumers need nothing before this physical offset. */
+  readonly releasedOffset: number
+  /** It rejects sends, so it writes only what releases segments. */
+  readonly isShort: boolean
+}
+
 export interface TableSyncRequest {
   readonly slaveId: number
   /** Whether the slave's store accepts messages, and has no overdue flush. */
@@ -37,6 +55,7 @@ export interface TableSyncRequest {
   readonly flushedOffset: number | undefined
   /** Bytes of its log from which it has yet to build queues, index and timer. */
   readonly backlogBytes: number | undefined
+  readonly room?: SlaveRoom | undefined
   /** `term` and `decision` of the last response that the slave has adopted and saved. */
   readonly term: string
   readonly decision: number
@@ -49,6 +68,13 @@ export const TableSyncRequest = object<TableSyncRequest>({
   canWrite: boolean,
   flushedOffset: optional(int64),
   backlogBytes: optional(int64),
+  room: optional(
+    object<SlaveRoom>({
+      shortage: optional(text),
+      endOffset: int64,
+      wanted: optional(object({ endOffset: int64, isExpired: boolean })),
+    }),
+  ),
   term: text,
   decision: int64,
   tables: textMap(object<KnownTable>({ version: text, changedKeys: list(text) })),
@@ -69,6 +95,8 @@ export interface TableSyncResponse {
   readonly decision: number
   /** End of the master's log. */
   readonly logOffset: number
+  /** Earlier releases do not send it. */
+  readonly room?: MasterRoom | undefined
   readonly changes: readonly TableChange[]
 }
 
@@ -76,12 +104,13 @@ const ResponseHead = object({
   term: text,
   decision: int64,
   logOffset: int64,
+  room: optional(object<MasterRoom>({ releasedOffset: int64, isShort: boolean })),
   changes: list(object({ name: text, version: text, keys: optional(list(text)), bytes: int32 })),
 })
 
-export function encodeTableSync({ changes, ...position }: TableSyncResponse): Buffer {
+export function encodeTableSync({ changes, room, ...position }: TableSyncResponse): Buffer {
   const heads = changes.map(({ snapshot, ...change }) => ({ ...change, bytes: snapshot.length }))
-  const head = encodeBody(ResponseHead, { ...position, changes: heads })
+  const head = encodeBody(ResponseHead, { ...position, room, changes: heads })
   const length = Buffer.alloc(I32_BYTES)
   length.writeInt32BE(head.length)
   return Buffer.concat([length, head, ...changes.map(({ snapshot }) => snapshot)])

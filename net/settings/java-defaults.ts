@@ -18,6 +18,11 @@ export const JAVA_4_KEYS: ReadonlyMap<string, string> = new Map([
   ['maxDelayTime', '40'],
 ])
 
+/** Settings that RocketMQ lacks, with the value that gives its behavior. */
+export const JAVA_BEHAVIOR: ReadonlyMap<string, string> = new Map([
+  ['keepUnconsumedMessages', 'false'],
+])
+
 /** RocketMQ computes these from its machine, or from other settings. */
 const COMPUTED_KEYS: ReadonlySet<string> = new Set([
   'bitMapLengthConsumeQueueExt',

@@ -1,6 +1,7 @@
 /** Compares the defaults of Agena's settings with those that gen-keys found in RocketMQ's jars. */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { JAVA_BEHAVIOR } from '../../net/settings/java-defaults.ts'
 import { ROCKETMQ_VERSION } from '../java/jar-generator.ts'
 import { markdownTable } from '../markdown-table.ts'
 import { packageRoot } from '../package-root.ts'
@@ -52,8 +53,9 @@ function javaDefaults(): Record<'broker' | 'nameServer', Defaults> {
   const snapshot = join(packageRoot, `scripts/keys-${ROCKETMQ_VERSION}.json`)
   const classes: Readonly<Record<string, Defaults>> = JSON.parse(readFileSync(snapshot, 'utf8'))
   const { [NAME_SERVER_CLASS]: ofNameServer, ...ofBroker } = classes
+  const behavior = Object.fromEntries(JAVA_BEHAVIOR)
   return {
-    broker: Object.assign({}, ...Object.values(ofBroker), BROKER_STARTUP),
+    broker: Object.assign({}, ...Object.values(ofBroker), BROKER_STARTUP, behavior),
     nameServer: { ...classes[LISTENER_CLASS], ...ofNameServer, ...NAME_SERVER_STARTUP },
   }
 }

@@ -5,6 +5,7 @@
  *   check       housekeeping reads the free space, and the age of the oldest segment
  *   decide      at most one segment is deleted at a time
  *   holds       whoever still needs it keeps it (`holds.ts`)
+ *   room        sends stop while too little is left (`log-room.ts`)
  *   streams     drop the segment's events, and save where that leaves them
  *   remove      the segment leaves the log: reads no longer find it, minimum offsets move up
  *   close       once no reader uses its memory, the mapping and the descriptor are closed
@@ -18,13 +19,28 @@ import type { Logger } from '../../engine/base/logger.ts'
 import { clearTimeout, performance, setTimeout } from '../../engine/base/real-timers.ts'
 import type { CommitLog } from '../../engine/log/commit-log.ts'
 import type { LogSegment } from '../../engine/log/log-segment.ts'
-import { type DeletionReason, decideRetention, roomBytes } from '../../engine/store/retention.ts'
+import {
+  type DeletionReason,
+  decideRetention,
+  type RetentionDecision,
+  type RetentionFacts,
+  roomBytes,
+} from '../../engine/store/retention.ts'
 import type { StoreConfig } from '../../engine/store/store-options.ts'
 import type { StoreReader } from '../read/store-reader.ts'
 import type { StoreStreams } from '../streams/store-streams.ts'
 import type { LogProgress } from '../threads/log-progress.ts'
 import type { Chore, DiskCheck, FromWorker, ToHousekeeping, ToReput } from '../threads/messages.ts'
-import { describeHold, type Holds } from './holds.ts'
+import {
+  type DeletionCause,
+  followsMaster,
+  type Hold,
+  type Holds,
+  type Occasion,
+  ROOM_SEGMENTS_MAX,
+  type SegmentCopy,
+} from './holds.ts'
+import { type FullSlaves, LogRoom } from './log-room.ts'
 
 /** Time between two checks while the disk is getting full. */
 const TIGHT_CHECK_MS = 1_000
@@ -32,6 +48,8 @@ const TIGHT_CHECK_MS = 1_000
 const WAITING_CHECK_MS = 100
 /** The same while a trim waits. */
 const TRIM_CHECK_MS = 5
+/** The share of the log whose holders are named while the disk is filling. */
+const FORESEEN_SHARE = 0.25
 
 const REASONS: Readonly<Record<DeletionReason, string>> = {
   age: 'it has expired',
@@ -79,6 +97,27 @@ export interface RetentionParts {
   readonly onRoomChange: () => void
 }
 
+/** The oldest segment of a replica, which its disk needs. */
+export interface WantedSegment {
+  readonly endOffset: number
+  readonly isExpired: boolean
+}
+
+/** What the disks of its slaves ask of a master. */
+export interface SlaveNeeds {
+  readonly wanted: WantedSegment | undefined
+  readonly full: FullSlaves | undefined
+}
+
+/** The deletion of the oldest segment, if no hold objects. */
+interface Due {
+  readonly segment: LogSegment
+  readonly reason: DeletionReason
+  readonly cause: DeletionCause
+  readonly copy: SegmentCopy
+  readonly occasion: Occasion
+}
+
 /** A segment that was removed from the log. */
 interface Expiring {
   readonly segment: LogSegment
@@ -88,11 +127,16 @@ interface Expiring {
 }
 
 export class RetentionLoop {
-  /** @internal The end of the log's room, as of the last check. See {@link roomBytes}. */
-  roomEndOffset = 0
+  /** @internal The size of the log's disk; 0 before the first check. */
+  diskBytes = 0
+  /** @internal Set while the disk needs a segment for which a slave's master could answer. */
+  wanted: WantedSegment | undefined
   readonly #parts: RetentionParts
+  readonly #room: LogRoom
+  #slaves: SlaveNeeds = { wanted: undefined, full: undefined }
+  /** The end of the segment that slaves want, once nothing holds it. */
+  #grantedOffset = 0
   #expiring: Expiring | undefined
-  #isShort = false
   /** Physical offset up to which {@link deleteExpired} was asked to delete. */
   #askedUntilOffset = 0
   /** Calls of {@link deleteBefore} that wait. */
@@ -107,12 +151,32 @@ export class RetentionLoop {
 
   constructor(parts: RetentionParts) {
     this.#parts = parts
+    this.#room = new LogRoom(parts)
     parts.store.holds.add('listeners', {
       holds: (segment) => parts.isNeeded(segment as LogSegment),
     })
     parts.store.holds.add('streams', {
       holds: () => parts.store.streams !== undefined && STREAMS_ARE_LOCAL,
     })
+  }
+
+  /** @internal See {@link LogRoom.endOffset}. */
+  get roomEndOffset(): number {
+    return this.#room.endOffset
+  }
+
+  /** @internal Slaves need nothing before this physical offset for this store's consumers. */
+  get releasedOffset(): number {
+    return Math.max(this.#grantedOffset, this.#parts.store.log.segments.startOffset)
+  }
+
+  /** @internal */
+  serveSlaves(needs: SlaveNeeds): void {
+    const { full, wanted } = this.#slaves
+    const isSame = needs.wanted?.endOffset === wanted?.endOffset
+    this.#slaves = needs
+    if (!isSame) this.#grantedOffset = 0
+    if (!isSame || (needs.full === undefined) !== (full === undefined)) this.#checkIn(0)
   }
 
   /** Starts the checks, and trims what an earlier process left. */
@@ -158,11 +222,7 @@ export class RetentionLoop {
 
   /** @internal Adds to a shortage of space why retention does not end it. */
   explain(shortage: StoreError): StoreError {
-    const hold = this.#parts.store.holds.local
-    if (hold === undefined) return shortage
-    return new StoreError(shortage.code, `${shortage.message}; ${describeHold(hold)}`, {
-      cause: shortage.cause,
-    })
+    return this.#room.explain(shortage)
   }
 
   /** Handles a report of the housekeeping thread. */
@@ -194,52 +254,122 @@ export class RetentionLoop {
   #onChecked(check: DiskCheck): void {
     this.#isChecking = false
     if (this.#isClosed) return
-    const { config, log, holds, tier } = this.#parts.store
-    const oldest = log.segments.first
-    const { isOldestFree, isBuilt } = this.#stateOf(oldest, check)
-    const isAskedFor = oldest !== undefined && oldest.endOffset <= this.#askedUntilOffset
-    const isTrimmed = this.#trims.some(({ offset }) => this.#isOldestBefore(offset))
-    const waitMs = isTrimmed ? TRIM_CHECK_MS : WAITING_CHECK_MS
-    const facts = {
+    const { config, holds, tier } = this.#parts.store
+    const facts = this.#factsOf(check)
+    const decision = decideRetention(config, { ...facts, isTiered: tier !== undefined })
+    this.diskBytes = check.space.totalBytes
+    holds.noteChecked(decision)
+
+    const due = this.#dueOf(facts, decision)
+    const hold = due ? this.#holdOf(due, decision) : this.#lookAhead(decision)
+    const disk = { leftBytes: roomBytes(config, facts), shortage: decision.shortage }
+    this.#room.update(disk, due && hold, this.#slaves.full)
+    this.#endTrims()
+
+    let isWaiting = hold !== undefined && hold.reason === undefined
+    if (this.#expiring !== undefined) this.#release(this.#expiring)
+    else if (due === undefined) isWaiting = this.#prepareOldest(check, facts, decision) || isWaiting
+    else if (hold === undefined) this.#takeOut(due)
+    this.#checkIn(this.#pauseMs(facts, decision, isWaiting))
+  }
+
+  #factsOf(check: DiskCheck): RetentionFacts {
+    const { holds, log } = this.#parts.store
+    const { first: oldest, segmentBytes, startOffset } = log.segments
+    return {
       nowMs: log.clock(),
       space: check.space,
       queueSpace: check.queueSpace,
       reservedBytes: log.reservedBytes,
+      segmentBytes,
+      keptBytes: holds.wantsRoom ? ROOM_SEGMENTS_MAX * segmentBytes : 0,
       oldestModifiedMs: check.oldestModifiedMs,
-      isOldestFree: isOldestFree && isBuilt,
-      wantedBytes: log.hasNextSegment ? 0 : log.segments.segmentBytes,
-      isAskedFor,
-      isTrimmed,
+      isOldestFree: this.#stateOfOldest(check) === 'free',
+      wantedBytes: log.hasNextSegment ? 0 : segmentBytes,
+      isAskedFor: oldest !== undefined && oldest.endOffset <= this.#askedUntilOffset,
+      isTrimmed: this.#trims.some(({ offset }) => this.#isOldestBefore(offset)),
       shortage: this.#shortageOf(check),
-      logBytes: log.writtenOffset - log.segments.startOffset,
+      logBytes: log.writtenOffset - startOffset,
     }
-    const untiered = decideRetention(config, facts)
-    const decision = tier ? decideRetention(config, { ...facts, isTiered: true }) : untiered
-    const localCopy = untiered.deletion === undefined ? 'spare' : 'local'
-    holds.noteChecked(decision)
-    const { deletion } = decision
-    const isDue = deletion !== undefined && oldest !== undefined
-    const copy = tier ? localCopy : 'only'
-    const hold = isDue ? holds.find(oldest, copy) : undefined
-    this.roomEndOffset = log.writtenOffset + roomBytes(config, facts)
-    this.#reportShortage(decision.shortage && this.explain(decision.shortage))
-    this.#endTrims()
-    if (this.#expiring !== undefined) this.#release(this.#expiring)
-    else if (hold !== undefined) {
-      if (hold.reason === undefined) this.#checkIn(waitMs)
-    } else if (isDue) {
-      const reason = untiered.deletion ?? deletion
-      const cause = isAskedFor && reason === 'age' ? 'command' : reason
-      holds.noteDeleting(cause, copy)
-      this.#takeOut(deletion)
-    } else if (isOldestFree && !isBuilt && (decision.isTight || isAskedFor || isTrimmed)) {
-      this.#askForSync(oldest?.endOffset ?? 0)
-      if (this.#parts.store.progress.pause === undefined) this.#checkIn(waitMs)
-    } else this.#askedUntilOffset = 0
-    if (this.#isCheckWanted) this.#checkIn(0)
+  }
+
+  #dueOf(facts: RetentionFacts, decision: RetentionDecision): Due | undefined {
+    const { config, log, tier } = this.#parts.store
+    const { deletion: reason } = decision
+    const segment = log.segments.first
+    if (reason === undefined || segment === undefined) return undefined
+    const untiered = tier === undefined ? reason : decideRetention(config, facts).deletion
+    const localCopy = untiered === undefined ? 'spare' : 'local'
+    const cause = untiered ?? reason
+    return {
+      segment,
+      reason,
+      cause: cause === 'age' && facts.isAskedFor ? 'command' : cause,
+      copy: tier === undefined ? 'only' : localCopy,
+      occasion: occasionOf(cause, decision),
+    }
+  }
+
+  #holdOf({ copy, occasion, segment }: Due, decision: RetentionDecision): Hold | undefined {
+    const hold = this.#parts.store.holds.find(segment, copy, occasion)
+    const isWanted = decision.needsSpace && hold !== undefined && followsMaster(hold)
+    const { endOffset } = segment
+    this.wanted = isWanted ? { endOffset, isExpired: decision.isExpired } : undefined
+    return hold
+  }
+
+  /**
+   * Nothing is due here. Asks the holders on behalf of slaves, or else in order to warn in time.
+   * @returns the hold that slaves wait for
+   */
+  #lookAhead({ isExpired, isTight }: RetentionDecision): Hold | undefined {
+    const { config, holds, log, tier } = this.#parts.store
+    const { count, segmentBytes, startOffset } = log.segments
+    const { wanted } = this.#slaves
+    this.wanted = undefined
+    if (wanted !== undefined && wanted.endOffset > this.releasedOffset) {
+      return this.#askForSlaves(wanted)
+    }
+    const oldest = (some: number) => ({ startOffset, endOffset: startOffset + some * segmentBytes })
+    const mayBeDue = config.expire && tier === undefined && count > 1 && !this.#expiring
+    if (mayBeDue && isExpired) holds.foresee(oldest(1), 'expired')
+    else if (mayBeDue && isTight && config.cleanFileForcibly) {
+      holds.foresee(oldest(Math.ceil(FORESEEN_SHARE * (count - 1))), 'early')
+    } else holds.local = undefined
+    return undefined
+  }
+
+  #askForSlaves({ endOffset, isExpired }: WantedSegment): Hold | undefined {
+    const { holds, log, reputOffset, tier } = this.#parts.store
+    // Holders go by the queues.
+    if (endOffset > reputOffset) return undefined
+    const range = { startOffset: log.segments.startOffset, endOffset }
+    const hold = holds.findForSlave(range, tier ? 'local' : 'only', isExpired ? 'crowded' : 'early')
+    if (hold === undefined) this.#grantedOffset = endOffset
+    return hold
+  }
+
+  /** Hurries the flush of a segment that may be wanted soon. @returns whether that is under way */
+  #prepareOldest(check: DiskCheck, facts: RetentionFacts, { isTight }: RetentionDecision): boolean {
+    const { log, progress } = this.#parts.store
+    const isWanted = isTight || facts.isAskedFor || facts.isTrimmed === true
+    if (!isWanted || this.#stateOfOldest(check) !== 'unflushed') {
+      this.#askedUntilOffset = 0
+      return false
+    }
+    this.#askForSync(log.segments.startOffset + log.segments.segmentBytes)
+    return progress.pause === undefined
+  }
+
+  /** The time until the next check. @param isWaiting for something that ends in a moment */
+  #pauseMs(facts: RetentionFacts, { isTight }: RetentionDecision, isWaiting: boolean): number {
+    if (this.#isCheckWanted) return 0
     // A trim may have begun after this check was requested.
-    if (isTrimmed && this.#expiring === undefined) this.#checkIn(waitMs)
-    this.#checkIn(decision.isTight ? TIGHT_CHECK_MS : config.cleanResourceIntervalMs)
+    if (facts.isTrimmed === true && this.#expiring === undefined) return TRIM_CHECK_MS
+    if (isWaiting) return WAITING_CHECK_MS
+    const { full, wanted } = this.#slaves
+    const isPressed = isTight || full !== undefined || wanted !== undefined
+    return isPressed ? TIGHT_CHECK_MS : this.#parts.store.config.cleanResourceIntervalMs
   }
 
   /** While queues cannot be built, each further message would need more space later. */
@@ -282,7 +412,7 @@ export class RetentionLoop {
     this.#parts.onRoomChange()
     this.trim()
     // Rejected appends and trims depend on this, so check again at once.
-    const isUrgent = this.#isShort || this.#trims.length > 0
+    const isUrgent = this.#room.isShort || this.#trims.length > 0
     this.#checkIn(isUrgent ? 0 : this.#parts.store.config.deleteSegmentIntervalMs)
   }
 
@@ -293,33 +423,23 @@ export class RetentionLoop {
     if (this.#expiring !== undefined) this.#expiring.isReleased = false
   }
 
-  /**
-   * Whether a segment is full and no longer written, and whether its part of queues and index is
-   * flushed.
-   */
-  #stateOf(
-    oldest: LogSegment | undefined,
-    check: DiskCheck,
-  ): { isOldestFree: boolean; isBuilt: boolean } {
+  /** `free` when it is full, and flushed with its part of queues and index. */
+  #stateOfOldest(check: DiskCheck): 'busy' | 'unflushed' | 'free' {
     const { log, flushedOffset } = this.#parts.store
-    if (oldest === undefined || oldest.startOffset !== check.startOffset) {
-      return { isOldestFree: false, isBuilt: false }
-    }
-    const isSealed = log.segments.count > 1 && oldest.endOffset <= log.writtenOffset
-    const isFlushed = oldest.endOffset <= flushedOffset
-    const isOldestFree = isSealed && this.#expiring === undefined
-    return { isOldestFree, isBuilt: isFlushed && oldest.endOffset <= check.builtOffset }
+    const oldest = log.segments.first
+    if (oldest?.startOffset !== check.startOffset || this.#expiring !== undefined) return 'busy'
+    if (log.segments.count < 2 || oldest.endOffset > log.writtenOffset) return 'busy'
+    return oldest.endOffset <= Math.min(flushedOffset, check.builtOffset) ? 'free' : 'unflushed'
   }
 
-  #takeOut(reason: DeletionReason): void {
+  #takeOut({ cause, copy, reason, segment }: Due): void {
     const { store, logger } = this.#parts
-    const segment = store.log.segments.first
-    if (segment === undefined) return
+    store.holds.noteDeleting(cause, copy)
     const remove = (): void => {
       if (this.#isClosed) return
       store.log.segments.shift()
-      const copy = store.tier === undefined ? '' : ', which the tier has'
-      logger.info(`deleting ${segment.path}${copy}: ${REASONS[reason]}`)
+      const other = copy === 'only' ? '' : ', which the tier has'
+      logger.info(`deleting ${segment.path}${other}: ${REASONS[reason]}`)
       this.#expiring = { segment, sinceMs: performance.now(), isReleased: false }
       this.#release(this.#expiring)
     }
@@ -359,17 +479,6 @@ export class RetentionLoop {
     if (!this.#isClosed) this.#parts.askHousekeeping({ kind: 'delete-segment', startOffset })
   }
 
-  #reportShortage(shortage: StoreError | undefined): void {
-    const { store, logger } = this.#parts
-    store.log.reportShortage(shortage)
-    const isShort = shortage !== undefined
-    if (isShort === this.#isShort) return
-    this.#isShort = isShort
-    if (shortage === undefined) logger.warn('there is enough free disk space again')
-    else logger.error(`rejecting messages for now: ${describeError(shortage)}`)
-    this.#parts.onRoomChange()
-  }
-
   #check(): void {
     // The check in progress may be too early for the reason of this one.
     this.#isCheckWanted = this.#isChecking
@@ -398,4 +507,10 @@ export class RetentionLoop {
     }, delayMs)
     this.#timer.unref()
   }
+}
+
+function occasionOf(reason: DeletionReason, decision: RetentionDecision): Occasion {
+  if (reason === 'trim' || reason === 'size') return 'order'
+  if (!decision.isExpired) return 'early'
+  return decision.needsSpace ? 'crowded' : 'expired'
 }

@@ -8,6 +8,8 @@
  * A search by time moves the minimum offset of a queue. A read that meets an expired message waits
  * for one; {@link TopicExpiry.sweep} does the same for queues that nobody
  * reads. Nothing is saved: it all follows from the log and the clock.
+ *
+ * An owner that has copied the start of a queue to its end hides the originals here too.
  */
 
 import type { QueueKey } from '../../engine/queue/built-counts.ts'
@@ -53,6 +55,8 @@ export class TopicExpiry implements QueueExpiry {
   readonly #store: ThreadedStore
   readonly #onExpiring: OnExpiring
   readonly #topics = new Map<string, ExpiringTopic>()
+  /** By topic and queue id, see {@link hideBefore}. */
+  readonly #floors = new Map<string, Map<number, number>>()
 
   constructor(store: ThreadedStore, onExpiring: OnExpiring) {
     this.#store = store
@@ -65,6 +69,25 @@ export class TopicExpiry implements QueueExpiry {
     if (lifetimeMs === 0) this.#topics.delete(topic)
     else if (known !== undefined && lifetimeMs <= known.lifetimeMs) known.lifetimeMs = lifetimeMs
     else this.#topics.set(topic, { lifetimeMs, edges: new WeakMap(), searches: new Map() })
+  }
+
+  /** Whether it may hide any message. */
+  get isActive(): boolean {
+    return this.#topics.size + this.#floors.size > 0
+  }
+
+  /** Hides the messages of a queue before an offset, whatever their age. 0 shows them again. */
+  hideBefore({ topic, queueId }: QueueKey, offset: number): void {
+    if (offset === this.floorOf({ topic, queueId })) return
+    const floors = this.#floors.getOrInsert(topic, new Map())
+    if (offset > 0) floors.set(queueId, offset)
+    else floors.delete(queueId)
+    if (floors.size === 0) this.#floors.delete(topic)
+    this.version += 1
+  }
+
+  floorOf({ topic, queueId }: QueueKey): number {
+    return this.#floors.get(topic)?.get(queueId) ?? 0
   }
 
   concerns(topic: string): boolean {
@@ -81,7 +104,8 @@ export class TopicExpiry implements QueueExpiry {
   }
 
   minOffsetOf(queue: ReadableQueue): number {
-    return this.#topics.get(queue.topic)?.edges.get(queue)?.minOffset ?? 0
+    const edge = this.#topics.get(queue.topic)?.edges.get(queue)
+    return Math.max(edge?.minOffset ?? 0, this.floorOf(queue))
   }
 
   isOutdated(queue: ReadableQueue, { spans: [first] }: QueueRecords): boolean {

@@ -58,6 +58,7 @@ export class LogCopier {
   #isWaiting = false
   /** A queue is being prepared for the next record. */
   #isPreparing = false
+  #isUrgent = false
 
   /** Makes a copier for as long as the store is open. */
   constructor(store: ThreadedStore, events: LogCopierEvents) {
@@ -79,6 +80,12 @@ export class LogCopier {
     this.#isWaiting = false
     this.#receivedOffset = this.#store.log.appendedOffset
     return this.#receivedOffset
+  }
+
+  /** Whether the copy may use the room above the limit for sends. */
+  set isUrgent(isUrgent: boolean) {
+    this.#isUrgent = isUrgent
+    if (isUrgent) this.#resume()
   }
 
   /** Physical offset of the next byte to {@link add}. */
@@ -157,13 +164,20 @@ export class LogCopier {
     if (view.totalBytes + BLANK_RECORD_BYTES > roomBytes) throw corrupt(offset, OTHER_SIZE)
 
     if (!entersConsumeQueue(view.sysFlag)) {
-      return this.#isAppended(log.copyRecord(bytes, view, undefined, 0))
+      return this.#copy(bytes, undefined, 0)
     }
     const topic = this.#topics.of(bytes, view.topicStart, view.topicEnd)
     topic.queueCount = Math.max(topic.queueCount, view.queueId + 1)
     const tail = this.#store.tail(topic.topic, view.queueId)
     if (!this.#isPrepared(tail)) return false
-    return this.#isAppended(log.copyRecord(bytes, view, tail, messageCountOf(bytes, view)))
+    return this.#copy(bytes, tail, messageCountOf(bytes, view))
+  }
+
+  #copy(bytes: Buffer, tail: QueueTail | undefined, count: number): boolean {
+    const { log } = this.#store
+    if (!this.#isUrgent) return this.#isAppended(log.copyRecord(bytes, this.#view, tail, count))
+    const copy = () => log.copyRecord(bytes, this.#view, tail, count)
+    return this.#isAppended(log.despiteShortage(copy))
   }
 
   #endSegment(): boolean {
@@ -171,7 +185,8 @@ export class LogCopier {
     const { appendedOffset: offset, segments } = log
     const isAtEnd = (offset + this.#view.totalBytes) % segments.segmentBytes === 0
     if (!isAtEnd) throw corrupt(offset, OTHER_SIZE)
-    return this.#isAppended(log.copyBlank())
+    const copy = () => log.copyBlank()
+    return this.#isAppended(this.#isUrgent ? log.despiteShortage(copy) : copy())
   }
 
   #isAppended(outcome: AppendOutcome): boolean {

@@ -204,10 +204,12 @@ interface Progress {
 
 interface Retention {
   /** Retention deletes a segment only when no holder needs it. */
-  readonly holds: Pick<Holds, 'add' | 'local' | 'inTier'>
+  readonly holds: Pick<Holds, 'add' | 'local' | 'inTier' | 'releasedOffset'>
   readonly retention: {
     /** The log can grow up to this physical offset before the disk has only its minimum left. */
     readonly roomEndOffset: number
+    /** The size of the log's disk; 0 before the first check. */
+    readonly diskBytes: number
     checkSoon(): void
     deleteExpired(): void
     trim(): void
@@ -246,7 +248,7 @@ export {
   type ReadStatus,
 } from '../../engine/read/queue-records.ts'
 export type { GetRequest } from '../../engine/read/resident-reader.ts'
-export type { RetentionDecision } from '../../engine/store/retention.ts'
+export { byteText, type RetentionDecision } from '../../engine/store/retention.ts'
 export type { TopicNames } from '../../engine/store/topic-names.ts'
 export type { Leases } from '../read/leases.ts'
 export { isTransient } from '../read/read-retry-policy.ts'
@@ -263,6 +265,8 @@ export {
   type DeletionCause,
   describeHold,
   type Holder,
+  type Occasion,
+  type Question,
   type SegmentRange,
 } from '../retention/holds.ts'
 export type { OnExpiring, TopicExpiry } from '../retention/topic-expiry.ts'

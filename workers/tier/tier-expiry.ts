@@ -42,7 +42,7 @@ export class TierExpiry {
     const isDue = isTrimmed || (await this.#hasExpired(oldest))
     if (!isDue) store.holds.inTier = undefined
     if (!isDue || store.status !== 'open') return 'keep'
-    const hold = store.holds.find(oldest, 'tier')
+    const hold = store.holds.find(oldest, 'tier', isTrimmed ? 'order' : 'tier')
     if (hold !== undefined) return hold.reason === undefined ? 'wait' : 'keep'
     return isTrimmed ? 'trim' : 'tier'
   }

@@ -57,7 +57,7 @@ export interface DeliveryContext {
 export function originalMessageOf(context: DeliveryContext): OriginalMessage {
   const { deletions, stats, store, topics } = context
   return new OriginalMessage({
-    // A retry topic may have lost the queue while the message waited.
+    // The topic may have lost the queue while the message waited.
     tail: (topic, queueId) => store.tail(topic, topics.queueIdFor(topic, queueId)),
     stats: (topic) => stats.sendStats(topic),
     deletedOffset: (topic) => deletions.offsetOf(topic),

@@ -174,6 +174,9 @@ const PERMISSIONS = {
     onGroup('group', ['Update']),
   ),
   [RequestCode.SKIP_MESSAGE]: both(onTopic('topic', ['Update']), onGroup('group', ['Update'])),
+  [RequestCode.GET_DEAD_LETTERS]: readTopic,
+  // Consuming them from their topic finishes them too.
+  [RequestCode.FINISH_DEAD_LETTERS]: onTopic('topic', COMMIT),
   [RequestCode.INVOKE_BROKER_TO_GET_CONSUMER_STATUS]: both(seeTopic, onGroup('group', ['Get'])),
   [RequestCode.CLONE_GROUP_OFFSET]: both(onGroup('destGroup', ['Update']), changeTopicIfNamed),
   // `AccessGuard.checkRecord` checks the message's own topic, too.

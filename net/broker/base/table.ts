@@ -6,6 +6,7 @@
  *   local       belongs to one broker, or is derived from its log. Not replicated
  */
 import type { JsonShape } from '../../protocol/json-shape.ts'
+import type { MasterRoom } from '../../protocol/table-sync.ts'
 import type { Connection } from '../../remoting/connection.ts'
 import type { RemotingCommand } from '../../remoting/remoting-command.ts'
 import type { TableJournal, TableKeys } from './table-journal.ts'
@@ -64,6 +65,8 @@ export interface TableRound {
   readonly logOffset: number
   /** Whether the master is a {@link PolledMaster}. */
   readonly isPolled: boolean
+  /** Undefined for a master of RocketMQ or of an earlier release. */
+  readonly room?: MasterRoom | undefined
 }
 
 export function isReplicated(table: Table): table is ReplicatedTable {

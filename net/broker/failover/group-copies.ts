@@ -75,6 +75,13 @@ export class GroupCopies implements CopyRule {
     return set.filter((id) => id !== self && reports.get(id)?.epoch !== epoch)
   }
 
+  /** The set drops members that fall behind, but only down to `minInSyncReplicas`. */
+  needsOneOf(slaveIds: readonly number[]): boolean {
+    const { set } = this.#member.view
+    const others = set.filter((id) => !slaveIds.includes(id))
+    return others.length < Math.min(this.#inSyncMin, set.length)
+  }
+
   get refusal(): BrokerError | undefined {
     const { isTakingMessages, view } = this.#member
     if (!isTakingMessages) return new BrokerError(DEPOSED.code, DEPOSED.remark)

@@ -5,8 +5,10 @@ import { systemClock } from '../../../engine/base/real-timers.ts'
 import type { Store } from '../../../workers/store/store.ts'
 import { DEAD_LETTERS, PROGRESS, QUEUES } from '../../metrics/series.ts'
 import type { SnapshotWriter } from '../../metrics/snapshot-writer.ts'
+import { sizeOf } from '../../protocol/offset-ranges.ts'
 import { deadLetterTopicOf, groupOfRetryTopic } from '../../protocol/system-topics.ts'
 import type { ClientRegistry } from '../clients/client-registry.ts'
+import type { LetterLedger } from '../letters/letter-ledger.ts'
 import type { GroupLag, LiteLags } from '../lite/lite-lags.ts'
 import { type ConsumerOffsets, OFFSET_UNKNOWN, topicAndGroup } from '../offsets/consumer-offsets.ts'
 import type { GroupTopics } from '../offsets/group-topics.ts'
@@ -24,6 +26,7 @@ export interface ProgressRowsParts {
   readonly groupTopics: Pick<GroupTopics, 'pairs' | 'neededOffset'>
   readonly clients: ClientRegistry
   readonly stats: BrokerStats
+  readonly ledger: Pick<LetterLedger, 'queues' | 'totalOf' | 'unfinished'>
   readonly liteLags?: LiteLags | undefined
   readonly logger: Logger
 }
@@ -169,7 +172,7 @@ export class ProgressRows {
 
   /** The topic of dead letters counts them, so the number stays over a restart. */
   *#writeDeadLetters(writer: SnapshotWriter, consuming: ReadonlySet<string>): Generator<void> {
-    const { clients, groups, topics, store } = this.#parts
+    const { clients, groups, ledger, topics } = this.#parts
     for (const { groupName } of groups.values()) {
       const topic = deadLetterTopicOf(groupName)
       const isDead = topics.find(topic) !== undefined
@@ -179,7 +182,9 @@ export class ProgressRows {
       if (!writer.row(DEAD_LETTERS)) return
       writer.label(groupName)
       writer.label('false')
-      writer.value(isDead ? store.maxQueueOffset(topic, 0) : 0)
+      const queues = isDead ? ledger.queues(topic) : []
+      writer.value(queues.reduce((sum, queue) => sum + ledger.totalOf(queue), 0))
+      writer.value(queues.reduce((sum, queue) => sum + sizeOf(ledger.unfinished(queue)), 0))
       yield
     }
   }

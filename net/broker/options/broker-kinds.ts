@@ -32,6 +32,10 @@ export const flagOrPriority = anyCase(
   choice<boolean | 'priority'>({ true: true, false: false, priority: 'priority' }),
 )
 
+export const flagOrAuto = anyCase(
+  choice<boolean | 'auto'>({ auto: 'auto', true: true, false: false }),
+)
+
 const THREAD_COUNT_MAX = 64
 const someThreads = wholeNumber(0, THREAD_COUNT_MAX)
 

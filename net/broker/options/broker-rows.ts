@@ -22,6 +22,7 @@ import {
   addressOrNone,
   advertised,
   advertisedGrpc,
+  flagOrAuto,
   flagOrEmpty,
   flagOrPriority,
   host,
@@ -260,9 +261,10 @@ export const BROKER_ROWS = {
   liteSubscriptionTimeoutMs: live(milliseconds, 180_000, 'liteSubscriptionCheckTimeoutMills'),
 
   // ## Unconsumed messages
-  /** Keeps every segment that has messages which a consumer group has not committed. When the disk
-   *  fills, sends are rejected instead. A topic's `reserve.time` still applies. */
-  keepUnconsumedMessages: live(flag, false),
+  /** Whether segments with unconsumed messages stay, so that a full disk rejects sends. With `auto`,
+   *  a group that has not moved for `fileReservedTime` loses its expired messages when the disk
+   *  needs the space. A topic's `reserve.time` always applies. */
+  keepUnconsumedMessages: live(flagOrAuto, 'auto'),
 
   // ## POP consumption
   /** Whether clients that ask the broker for their queues pull or pop, unless `setConsumeMode` has

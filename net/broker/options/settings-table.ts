@@ -15,7 +15,7 @@ import {
 import { BrokerOptionError } from './broker-option-error.ts'
 import type { BrokerConfig, BrokerOptions } from './broker-options.ts'
 import { BROKER_ROWS } from './broker-rows.ts'
-import { STORE_SETTINGS } from './store-settings.ts'
+import { STORE_SETTINGS, UNSET_STORE_VALUES } from './store-settings.ts'
 import { MEANINGLESS_KEYS } from './unsupported-keys.ts'
 
 export type BrokerField = keyof typeof BROKER_ROWS
@@ -82,7 +82,8 @@ export function optionsOf(values: Values, storeBefore: StoreOptions = {}): Broke
   const options = { ...values }
   const store: Record<string, unknown> = { ...storeBefore }
   for (const { option } of STORE_SETTINGS) {
-    if (option in values) store[option] = values[option]
+    const isUnset = values[option] === Reflect.get(UNSET_STORE_VALUES, option)
+    if (option in values) store[option] = isUnset ? undefined : values[option]
     delete options[option]
   }
   return { ...options, store }
@@ -119,7 +120,8 @@ export function invalid(message: string, options?: ErrorOptions): BrokerOptionEr
 }
 
 function valuesOf(config: BrokerConfig): Values {
-  return { ...parseStoreOptions(config.store), ...config }
+  const { cleanFileForcibly = UNSET_STORE_VALUES.cleanFileForcibly } = config.store
+  return { ...parseStoreOptions(config.store), cleanFileForcibly, ...config }
 }
 
 function shown({ isSecret }: Kind, value: unknown): string {

@@ -12,7 +12,7 @@ import {
 } from '../../../engine/store/store-options.ts'
 import { choice, flag, hours, type Kind, oneOf, textOf, wholeNumber } from '../../settings/kinds.ts'
 import type { Setting } from '../../settings/rows.ts'
-import { folders } from './broker-kinds.ts'
+import { flagOrAuto, folders } from './broker-kinds.ts'
 
 type Bounded = keyof typeof STORE_BOUNDS
 /** Without a kind, an option is a whole number within the store's bounds. */
@@ -58,7 +58,7 @@ const STORE_KEYS: StoreKeys = {
   diskWarningLevelPercent: ['diskSpaceWarningLevelRatio'],
   diskFreeBytesMin: ['diskFreeBytesMin'],
   diskFreeBytesEnough: ['diskFreeBytesEnough'],
-  cleanFileForcibly: ['cleanFileForciblyEnable', flag],
+  cleanFileForcibly: ['cleanFileForciblyEnable', flagOrAuto],
   cleanResourceIntervalMs: ['cleanResourceInterval'],
   deleteSegmentIntervalMs: ['deleteCommitLogFilesInterval'],
   releaseSegmentMs: ['destroyMapedFileIntervalForcibly'],
@@ -100,10 +100,14 @@ const STORE_KEYS: StoreKeys = {
   scrubIntervalMs: ['scrubIntervalMs'],
 }
 
+/** A broker gives the absence of these options a meaning of its own, and shows it like this. */
+export const UNSET_STORE_VALUES = { cleanFileForcibly: 'auto' } as const
+const DEFAULTS = { ...STORE_DEFAULTS, ...UNSET_STORE_VALUES }
+
 export const STORE_SETTINGS: readonly Setting[] = Object.entries(STORE_KEYS).map(
   ([option, [key, kind = withinBounds(option as Bounded)]]) => {
     const isLive = LIVE_STORE_OPTIONS.has(option as keyof StoreOptions)
-    return { option, key, kind, isLive, default: Reflect.get(STORE_DEFAULTS, option) }
+    return { option, key, kind, isLive, default: Reflect.get(DEFAULTS, option) }
   },
 )
 

@@ -60,7 +60,7 @@ export interface PullParts {
   readonly admission: PullAdmission
   readonly positions: Pick<ConsumerPositions, 'accept' | 'isReset' | 'placeOf' | 'noteDelivered'>
   readonly stats: BrokerStats
-  readonly retention: Pick<Retention, 'noteHidden' | 'noteMissed'>
+  readonly retention: Pick<Retention, 'noteHidden' | 'noteMissed' | 'noteRead'>
   readonly advice: ReaderAdvice
   readonly polls: LongPolls
   readonly stuck: Pick<StuckQueues, 'noteRead' | 'watch'>
@@ -329,7 +329,11 @@ export class PullHandler implements PullServer, StoreListener, Capability {
     this.forget(pull)
     this.#responder.answer(pull, result, { code, brokerId })
     const stats = this.#parts.stats.pullStats(group, topic)
-    if (!this.#parts.store.isLight(topic)) stats.pullOffsets[queueId] = result.nextBeginOffset
+    if (!this.#parts.store.isLight(topic)) {
+      stats.pullOffsets[queueId] = result.nextBeginOffset
+      const isRead = result.nextBeginOffset > pull.askedOffset
+      if (isRead) this.#parts.retention.noteRead(pull, result.nextBeginOffset)
+    }
     this.#parts.positions.noteDelivered(pull, result.nextBeginOffset)
     if (code === ResponseCode.SUCCESS) {
       stats.count(result.messageCount, result.totalBytes)

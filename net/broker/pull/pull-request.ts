@@ -29,6 +29,8 @@ export class Pull extends Poll<Connection> {
   declare readonly serializeType: number
   declare readonly group: string
   declare readonly topic: string
+  /** `topic@group`. */
+  declare readonly offsetKey: string
   declare readonly queueId: number
   /** Queue offset that was asked for. */
   declare askedOffset: number
@@ -71,6 +73,7 @@ export class Pull extends Poll<Connection> {
     this.serializeType = fields.serializeType
     this.group = names.group
     this.topic = names.topic
+    this.offsetKey = names.offsetKey
     this.queueId = fields.queueId
     this.askedOffset = fields.queueOffset
     this.offset = fields.queueOffset

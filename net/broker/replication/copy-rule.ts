@@ -32,6 +32,8 @@ export interface CopyRule {
   shortage(copies: Copies): string | undefined
   /** The brokers that every message waits for, and that are not connected. */
   absentIds(copies: Copies): readonly number[]
+  /** Whether no message can be confirmed without these connected slaves. */
+  needsOneOf(slaveIds: readonly number[], copies: Copies): boolean
   /** How to talk to a slave that connects. */
   protocol(reply: (bytes: Buffer) => void): FeedProtocol
 }
@@ -96,6 +98,11 @@ export class CountedCopies implements CopyRule {
   /** Any slave will do. */
   absentIds(): readonly number[] {
     return []
+  }
+
+  needsOneOf(slaveIds: readonly number[], copies: Copies): boolean {
+    const neededCount = this.#neededCount(copies)
+    return neededCount > 0 && copies.feeds.size - slaveIds.length < neededCount
   }
 
   protocol(): FeedProtocol {

@@ -98,6 +98,11 @@ export class MasterLink implements StoreListener {
     return this.#copier.newTopics
   }
 
+  /** See {@link LogCopier.isUrgent}. */
+  set isUrgent(isUrgent: boolean) {
+    this.#copier.isUrgent = isUrgent
+  }
+
   /** Why the log is not copied; empty while it is, and before the first attempt. */
   get failure(): string {
     return this.#failure ?? ''

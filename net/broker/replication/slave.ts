@@ -1,6 +1,7 @@
 import { performance } from '../../../engine/base/real-timers.ts'
 import { failing, type HealthCheck, passing } from '../../protocol/health.ts'
 import type { HealthCode } from '../../protocol/health-codes.ts'
+import type { MasterRoom } from '../../protocol/table-sync.ts'
 import type { RemotingClient } from '../../remoting/remoting-client.ts'
 import type { Capability } from '../base/capability.ts'
 import type { Route } from '../base/routes.ts'
@@ -101,6 +102,7 @@ export class Slave implements Capability {
 
   async close(): Promise<void> {
     this.link.close()
+    this.#shareRoom(undefined)
     await this.#tables.settled()
   }
 
@@ -141,8 +143,19 @@ export class Slave implements Capability {
     const known = [...newTopics]
     return (round) => {
       for (const topic of known) newTopics.delete(topic)
+      this.#shareRoom(round.room)
       this.#parts.onTablesCopied(round)
     }
+  }
+
+  /** See `replica-room.ts`. While the log is copied, the progress ends the holds. */
+  #shareRoom(room: MasterRoom | undefined): void {
+    const { holds, log, retention } = this.#parts.store
+    const isShort = log.obstacle !== undefined
+    const before = holds.releasedOffset
+    holds.releasedOffset = isShort ? (room?.releasedOffset ?? 0) : 0
+    if (holds.releasedOffset > before) retention.checkSoon()
+    this.link.isUrgent = isShort && room?.isShort === true
   }
 
   #start(): void {

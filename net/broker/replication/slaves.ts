@@ -24,6 +24,7 @@ import type { Replicas } from '../base/durability.ts'
 import type { Route } from '../base/routes.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 import { type Copies, type CopyRule, CountedCopies } from './copy-rule.ts'
+import { serveSlaves } from './replica-room.ts'
 import { SlaveFeed } from './slave-feed.ts'
 import { SlaveGate, type SlaveGateParts } from './slave-gate.ts'
 import { TableFeeds, type TableFeedsParts, type TableReplica } from './table-feeds.ts'
@@ -71,7 +72,11 @@ export class Slaves implements Capability, Replicas, Copies {
   constructor(parts: SlavesParts) {
     this.#parts = parts
     this.#copies = parts.copies ?? new CountedCopies(parts.config)
-    this.#tables = new TableFeeds({ ...parts, onAcknowledged: () => this.confirm() })
+    const onAcknowledged = (): void => {
+      serveSlaves(parts.store, this, this.#copies)
+      this.confirm()
+    }
+    this.#tables = new TableFeeds({ ...parts, onAcknowledged })
     this.routes = this.#tables.routes
     this.#gate = new SlaveGate({ ...parts, feed: (socket) => this.#feed(socket) })
     const listener: QueueListener = {
@@ -270,6 +275,7 @@ export class Slaves implements Capability, Replicas, Copies {
 
   #forgetAbsent(): void {
     this.#tables.forgetAbsent((id) => [...this.#feeds].some(({ slaveId }) => slaveId === id))
+    serveSlaves(this.#parts.store, this, this.#copies)
   }
 
   #settled(): Promise<void> {

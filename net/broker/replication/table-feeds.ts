@@ -13,6 +13,7 @@ import { ResponseCode } from '../../protocol/response-code.ts'
 import {
   encodeTableSync,
   type KnownTable,
+  type SlaveRoom,
   type TableChange,
   TableSyncRequest,
 } from '../../protocol/table-sync.ts'
@@ -26,6 +27,7 @@ import { currentSigner } from '../base/connection-state.ts'
 import type { Decisions } from '../base/decisions.ts'
 import type { Route } from '../base/routes.ts'
 import type { ReplicatedTable } from '../base/table.ts'
+import { masterRoomOf } from './replica-room.ts'
 
 /** Slaves get the progress this often. */
 const PROGRESS_INTERVAL_MS = 250
@@ -46,6 +48,7 @@ export interface TableReplica {
   readonly canWrite: boolean
   readonly flushedOffset?: number | undefined
   readonly backlogBytes?: number | undefined
+  readonly room?: SlaveRoom | undefined
   /** Undefined once it is closed. */
   readonly connection: Connection | undefined
 }
@@ -96,8 +99,9 @@ export class TableFeeds {
     const asked = decodeBody(TableSyncRequest, request.body)
     const term = this.#term
     const decision = asked.term === term ? Math.min(asked.decision, decisions.latest) : 0
-    const { slaveId, canWrite, flushedOffset, backlogBytes } = asked
-    this.#replicas.set(slaveId, { decision, canWrite, flushedOffset, backlogBytes, connection })
+    const { slaveId, canWrite, flushedOffset, backlogBytes, room } = asked
+    const replica = { decision, canWrite, flushedOffset, backlogBytes, room, connection }
+    this.#replicas.set(slaveId, replica)
     onAcknowledged()
     const isDue = () => decisions.latest > decision || this.#term !== term || undefined
     await this.#held.until(isDue, PROGRESS_INTERVAL_MS)
@@ -110,7 +114,7 @@ export class TableFeeds {
       .flatMap((table) => changeOf(table, asked.tables.get(table.name)) ?? [])
     assert(decision <= decisions.latest, 'a slave has no decision that its master lacks')
     const position = { decision: decisions.latest, logOffset: store.log.writtenOffset }
-    const body = encodeTableSync({ term: this.#term, ...position, changes })
+    const body = encodeTableSync({ term: this.#term, ...position, room: masterRoomOf(store), changes })
     return createResponse(request, ResponseCode.SUCCESS, { body })
   }
 }

@@ -8,6 +8,7 @@ import { decodeTableSync, type KnownTable, TableSyncRequest } from '../../protoc
 import { createRequest, type RemotingCommand } from '../../remoting/remoting-command.ts'
 import type { ReplicatedTable, TableKeys, TableRound } from '../base/table.ts'
 import { type Master, UnknownRequest } from './master.ts'
+import { slaveRoomOf } from './replica-room.ts'
 
 /**
  * Time between two polls. Large tables are polled less often, so that they cost the master little.
@@ -44,7 +45,7 @@ export interface TableSource {
 
 export interface TableSourceParts {
   readonly master: Master
-  readonly store: Pick<ThreadedStore, 'obstacle' | 'flushedOffset'>
+  readonly store: Pick<ThreadedStore, 'obstacle' | 'flushedOffset' | 'log' | 'retention'>
   readonly slaveId: number
   /** See `TableSyncRequest`. */
   readonly backlogBytes: () => number
@@ -88,6 +89,7 @@ class SyncedTables implements TableSource {
       canWrite: store.obstacle === undefined,
       flushedOffset: store.flushedOffset,
       backlogBytes: backlogBytes(),
+      room: slaveRoomOf(store),
       ...this.#acknowledged,
       tables: new Map(tables.map((table) => [table.name, knownOf(table)])),
     })

@@ -25,6 +25,7 @@ import { whenCaughtUp } from '../base/reput-wait.ts'
 import { ExpressionFilters } from '../filter/expression-filters.ts'
 import type { PopQueue } from '../pop/pop-queue.ts'
 import type { PopService } from '../pop/pop-service.ts'
+import { readsRetries } from '../retry/resent-letters.ts'
 import { type SendBackParts, storeDeadLetter } from '../retry/send-back.ts'
 import { boundTopicOf, isBroadcastGroup } from '../subscriptions/group-attributes.ts'
 import { isQueueOf } from '../topics/queue-ids.ts'
@@ -158,7 +159,7 @@ async function movePast(
   const { clients, config, offsets, pulls } = parts
   const { group, queueId, topic } = asked
   const before = offsets.get(group, topic, queueId)
-  await storeDeadLetter(parts, record, group)
+  await storeDeadLetter(parts, record, { group, readsRetries: readsRetries(parts, group) })
   // Meanwhile, the group may have consumed it, or been reset.
   const committed = offsets.get(group, topic, queueId)
   if (committed > offset || committed < before) return

@@ -21,6 +21,8 @@ import type { GroupQueue } from './lost-messages.ts'
 const SLICE_MS = 2
 /** Queues whose files are loaded at the same time. */
 const LOADING_COUNT_MAX = 64
+/** An offset can also go back without a reset. A warning notices that after this time. */
+export const SEARCH_GAP_MS = 10 * 60_000
 
 type EndOf = (queue: QueueKey) => NowOrLater<number>
 
@@ -44,6 +46,12 @@ export class Backlogs {
 
   constructor(parts: BacklogsParts) {
     this.#parts = parts
+  }
+
+  /** While it stays, no new backlog appears in old segments. But see {@link SEARCH_GAP_MS}. */
+  get version(): string {
+    const { groupTopics, offsets } = this.#parts
+    return `${offsets.resets.journal.version} ${groupTopics.journal.version}`
   }
 
   /** Whether an application needs the queue, even if `readQueueNums` hides it at present. */

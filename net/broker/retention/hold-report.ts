@@ -1,9 +1,10 @@
 /**
  * Shows the hold that keeps the oldest local segment, or else that of the tier, as the store's
- * registry has decided it: in health checks, metrics, `brokerStatus`, the console and
+ * registry has decided it: in the log, health checks, metrics, `brokerStatus`, the console and
  * `agena store inspect`.
  */
 import { join } from 'node:path'
+import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { pathExists } from '../../../engine/base/path-exists.ts'
 import { describeHold, type Store } from '../../../workers/store/store.ts'
@@ -28,6 +29,7 @@ export class HoldReport implements Capability {
   readonly tables: readonly Table[]
   readonly #parts: HoldReportParts
   readonly #file: ConfigFile<{ hold: LogHold | undefined }>
+  readonly #log: LimitedLogger
   #shown: LogHold | undefined
   /** The last hold of the registry, and since when its owner holds that segment. */
   #seen = { key: '', sinceMs: 0 }
@@ -35,6 +37,7 @@ export class HoldReport implements Capability {
   constructor(parts: HoldReportParts) {
     const path = join(parts.store.layout.work, LOG_HOLD_FILE)
     this.#parts = parts
+    this.#log = new LimitedLogger(parts.logger)
     this.#file = new ConfigFile({
       path,
       shape: LogHoldFile,
@@ -50,6 +53,7 @@ export class HoldReport implements Capability {
     const hold = this.#lastingHold(nowMs)
     this.#shown = hold
     if (hold?.reason === before?.reason && hold?.endOffset === before?.endOffset) return
+    if (hold !== undefined) this.#log.warn(hold.owner, hold.reason)
     this.#file.noteChange()
     void this.#file.save()
   }

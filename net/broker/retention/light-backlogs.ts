@@ -13,24 +13,30 @@ import { countedNameOf, LIGHT_PREFIX } from '../../../engine/format/light-names.
 import { LIGHT_TOPIC } from '../../../engine/stream/stream-names.ts'
 import { UNIT_BYTES } from '../../../engine/stream/unit-files.ts'
 import { unlessExpired } from '../../../workers/read/memory-look-up.ts'
-import type { DeletionCause, Holder, SegmentRange, Store } from '../../../workers/store/store.ts'
+import type { DeletionCause, Holder, Question, SegmentRange, Store } from '../../../workers/store/store.ts'
 import type { StoreStreams } from '../../../workers/streams/store-streams.ts'
 import { type ConsumerOffsets, offsetKeyOf } from '../offsets/consumer-offsets.ts'
 import type { GroupTopics } from '../offsets/group-topics.ts'
-import type { BrokerConfig } from '../options/broker-options.ts'
 import { boundTopicOf, isWildcardGroup } from '../subscriptions/group-attributes.ts'
 import type { SubscriptionGroups } from '../subscriptions/subscription-groups.ts'
 import { queueIdsOf } from '../topics/queue-ids.ts'
 import type { TopicConfigs } from '../topics/topic-configs.ts'
+import { SEARCH_GAP_MS } from './backlogs.ts'
+import type { HoldRules } from './hold-rules.ts'
 import type { GroupQueue } from './lost-messages.ts'
-import { describeHolders, describeUnknownHolders } from './segment-guard.ts'
+import type { OffsetMoves } from './offset-moves.ts'
+import { describeHolders, describeUnknownHolders, isAskedAhead } from './segment-guard.ts'
 
 /** Units, and streams, between which requests have their turn. */
 const SLICE_UNITS = 4_096
 const SLICE_STREAMS = 1_024
 /** Groups go on consuming, so the search for a segment is repeated after this time. */
 const VALID_MS = 1_000
-const REMEDY = 'consume them, reset their offsets, or delete the group with its offsets'
+/** A search that only warns takes at most this share of the time. */
+const AHEAD_TIME_SHARE = 0.0005
+const REMEDY =
+  'consume them, reset their offsets (agena admin resetOffsetByTime), or delete the group with its ' +
+  'offsets (agena admin deleteSubGroup -r true)'
 const NAMED_COUNT_MAX = 5
 
 /** The sum over the light queues of a group, under the names of `countedNameOf`. */
@@ -41,11 +47,14 @@ export interface LightBacklog extends GroupQueue {
   readonly names: string[]
   /** Whether the `reserve.time` of the parent hides all these messages already. */
   isExpired: boolean
+  /** The latest move of the group's offset in any of these queues, see `OffsetMoves`. */
+  movedMs: number
 }
 
 export interface LightBacklogsParts {
   readonly store: Store
-  readonly config: Pick<BrokerConfig, 'keepUnconsumedMessages'>
+  readonly rules: HoldRules
+  readonly moves: OffsetMoves
   readonly topics: Pick<TopicConfigs, 'dataVersion' | 'find'>
   readonly groups: SubscriptionGroups
   readonly groupTopics: GroupTopics
@@ -154,7 +163,8 @@ export class LightBacklogs {
     streamCount: number,
     rangeOf: (id: number) => readonly [from: number, to: number],
   ): Promise<LightBacklog[]> {
-    const { light } = this.#parts.offsets
+    const { moves, offsets } = this.#parts
+    const { light } = offsets
     const streams = this.#streams
     const bound = this.#boundGroups()
     const sums = new Map<string, LightBacklog>()
@@ -177,7 +187,12 @@ export class LightBacklogs {
         const sum = sums.get(key) ?? emptyBacklog(group, topic)
         sum.count += count
         sum.queueCount += 1
-        if (sum.names.length < NAMED_COUNT_MAX) sum.names.push(streams.keyOf(id))
+        const name = streams.keyOf(id)
+        const movedMs = moves.movedMs({ group: reader, topic: name, queueId: 0 })
+        // Forgotten names may not be the ones that hold the segment.
+        if (movedMs > sum.movedMs) sum.names.splice(NAMED_COUNT_MAX - 1, 1)
+        if (sum.names.length < NAMED_COUNT_MAX) sum.names.push(name)
+        sum.movedMs = Math.max(sum.movedMs, movedMs)
         sums.set(key, sum)
       }
     }
@@ -212,7 +227,7 @@ export class LightBacklogs {
 }
 
 function emptyBacklog(group: string, topic: string): LightBacklog {
-  return { group, topic, queueId: 0, count: 0, queueCount: 0, names: [], isExpired: false }
+  return { group, topic, queueId: 0, count: 0, queueCount: 0, names: [], isExpired: false, movedMs: 0 }
 }
 
 /** No other tool lists a lite topic that no group has subscribed to. */
@@ -229,6 +244,7 @@ interface Search {
   readonly endOffset: number
   readonly found: readonly LightBacklog[]
   readonly failure?: string
+  readonly tookMs: number
   /** When its result was first used, by `performance.now()`. */
   usedMs?: number
 }
@@ -254,22 +270,26 @@ export class LightGuard implements Holder {
     this.#log = new LimitedLogger(parts.logger)
   }
 
-  holds({ endOffset }: SegmentRange): boolean | string {
+  holds({ endOffset }: SegmentRange, { isAhead = false, occasion }: Question): boolean | string {
+    const { moves, rules } = this.#parts
+    if (isAhead && !isAskedAhead(rules, occasion)) return false
     const search = this.#search
     const nowMs = performance.now()
     if (search === 'running') return true
-    if (search?.endOffset !== endOffset || nowMs - (search.usedMs ??= nowMs) > VALID_MS) {
+    const aheadMs = isAhead ? Math.min((search?.tookMs ?? 0) / AHEAD_TIME_SHARE, SEARCH_GAP_MS) : 0
+    const validMs = Math.max(VALID_MS, aheadMs)
+    if (search?.endOffset !== endOffset || nowMs - (search.usedMs ??= nowMs) > validMs) {
       void this.#run(endOffset)
       return true
     }
-    const { failure } = search
-    const holders = search.found.filter(({ isExpired }) => !isExpired)
-    const isFree = holders.length === 0 && failure === undefined
-    if (isFree || !this.#parts.config.keepUnconsumedMessages) return false
-    const reason =
-      failure === undefined ? describeLightHolders(holders) : describeUnknownHolders(failure)
-    this.#log.warn('keep', reason)
-    return reason
+    if (search.failure !== undefined) {
+      return rules.keeps('reader', occasion) && describeUnknownHolders(search.failure)
+    }
+    const holders = search.found.filter(
+      ({ isExpired, movedMs }) =>
+        !isExpired && rules.keeps(moves.claimOf(movedMs, occasion), occasion),
+    )
+    return holders.length > 0 && describeLightHolders(holders)
   }
 
   onDeleting(cause: DeletionCause): void {
@@ -281,12 +301,14 @@ export class LightGuard implements Holder {
 
   async #run(endOffset: number): Promise<void> {
     const { store } = this.#parts
+    const startMs = performance.now()
     this.#search = 'running'
     try {
-      this.#search = { endOffset, found: await this.#backlogs.before(endOffset) }
+      const found = await this.#backlogs.before(endOffset)
+      this.#search = { endOffset, found, tookMs: performance.now() - startMs }
     } catch (error) {
       const failure = `cannot look for unconsumed messages of light queues: ${describeError(error)}`
-      this.#search = { endOffset, found: [], failure }
+      this.#search = { endOffset, found: [], failure, tookMs: 0 }
       if (store.status === 'open') this.#log.error('search', failure)
     }
     store.retention.checkSoon()

@@ -8,28 +8,28 @@ import { describeError } from '../../../engine/base/errors.ts'
 import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { performance } from '../../../engine/base/real-timers.ts'
-import type { Store } from '../../../workers/store/store.ts'
-import { type ConsumerOffsets, offsetKeyOf, topicAndGroup } from '../offsets/consumer-offsets.ts'
-import type { GroupTopics } from '../offsets/group-topics.ts'
-import type { BrokerConfig } from '../options/broker-options.ts'
-import type { Backlog, Backlogs } from './backlogs.ts'
+import type { Occasion, Store } from '../../../workers/store/store.ts'
+import { offsetKeyOf, topicAndGroup } from '../offsets/consumer-offsets.ts'
+import { type Backlog, type Backlogs, SEARCH_GAP_MS } from './backlogs.ts'
+import type { HoldRules } from './hold-rules.ts'
 import type { LightBacklog, LightBacklogs } from './light-backlogs.ts'
 import type { GroupQueue } from './lost-messages.ts'
+import type { OffsetMoves } from './offset-moves.ts'
+import { WAYS_OUT } from './segment-guard.ts'
 import type { TopicLifetimes } from './topic-lifetimes.ts'
 
 const LAST_SHARE = 0.25
 /** Forecasts take at most this share of the time, unless they would be too rare then. */
 const TIME_SHARE_MAX = 0.01
 const GAP_MS_MIN = 1_000
+/** Backlogs may stay for days, and each forecast counts them all. */
+const GAP_MS_PER_BACKLOG = 5
 const GAP_MS_MAX = 60_000
-/** An offset can also go back without a reset. That is noticed after this time. */
-const SEARCH_GAP_MS = 10 * 60_000
 
 export interface LossForecastParts {
   readonly store: Store
-  readonly config: Pick<BrokerConfig, 'keepUnconsumedMessages'>
-  readonly offsets: ConsumerOffsets
-  readonly groupTopics: Pick<GroupTopics, 'journal'>
+  readonly rules: HoldRules
+  readonly moves: OffsetMoves
   readonly backlogs: Backlogs
   readonly light: LightBacklogs | undefined
   readonly lifetimes: TopicLifetimes
@@ -55,6 +55,8 @@ export class LossForecast {
   #search: Search | undefined
   /** The end of the segments that are in the last part of this lifetime. */
   #aged = { reservedMs: 0, endOffset: 0 }
+  /** Why the segments of the last forecast will be due. */
+  #occasion: Occasion = 'expired'
   #nextMs = 0
 
   constructor(parts: LossForecastParts) {
@@ -75,8 +77,8 @@ export class LossForecast {
 
   /** The part of {@link countOf} that holds the log instead of being deleted. */
   keptCountOf(queue: GroupQueue): number {
-    if (!this.#parts.config.keepUnconsumedMessages) return 0
-    return this.countOf(queue) - countIn(this.#expiring, queue)
+    const count = this.countOf(queue) - countIn(this.#expiring, queue)
+    return count > 0 && this.#isKept(queue) ? count : 0
   }
 
   /** Makes a new forecast and logs it, unless the last one is recent. */
@@ -87,6 +89,7 @@ export class LossForecast {
     try {
       const { lifetimes, light, store } = this.#parts
       const onDisk = light || !store.tier ? await this.#endangeredOffset(isTight) : 0
+      this.#occasion = this.#occasionOf(isTight)
       const inLight = (await light?.before(onDisk)) ?? []
       const inLog = await this.#backlogsBefore(store.tier?.endangeredOffset(LAST_SHARE) ?? onDisk)
       this.#publish([...inLog, ...inLight], await lifetimes.endangered(LAST_SHARE))
@@ -95,7 +98,21 @@ export class LossForecast {
       this.#log.error('', `cannot look for unconsumed messages: ${describeError(error)}`)
     }
     const gapMs = (performance.now() - startMs) / TIME_SHARE_MAX
-    this.#nextMs = startMs + Math.min(Math.max(gapMs, GAP_MS_MIN), GAP_MS_MAX)
+    const leastMs = Math.max(GAP_MS_MIN, GAP_MS_PER_BACKLOG * this.#counts.size)
+    this.#nextMs = startMs + Math.min(Math.max(gapMs, leastMs), GAP_MS_MAX)
+  }
+
+  #occasionOf(isTight: boolean): Occasion {
+    const { log, tier } = this.#parts.store
+    if (tier !== undefined) return 'tier'
+    if (!isTight) return 'expired'
+    return this.#aged.endOffset > log.segments.startOffset ? 'crowded' : 'early'
+  }
+
+  #isKept(queue: GroupQueue | LightBacklog): boolean {
+    const { moves, rules } = this.#parts
+    const movedMs = 'movedMs' in queue ? queue.movedMs : moves.movedMs(queue)
+    return rules.keeps(moves.claimOf(movedMs, this.#occasion), this.#occasion)
   }
 
   /** The end of the local segments that are deleted next; 0 when none is near that. */
@@ -124,9 +141,8 @@ export class LossForecast {
 
   async #backlogsBefore(physicalOffset: number): Promise<readonly Backlog[]> {
     if (physicalOffset === 0) return []
-    const { backlogs, groupTopics, offsets } = this.#parts
-    const versions = [offsets.resets, groupTopics].map(({ journal }) => journal.version)
-    const inputs = `${physicalOffset} ${versions.join(' ')}`
+    const { backlogs } = this.#parts
+    const inputs = `${physicalOffset} ${backlogs.version}`
     const atMs = performance.now()
     let search = this.#search
     if (search?.inputs !== inputs || atMs - search.atMs > SEARCH_GAP_MS) {
@@ -138,17 +154,22 @@ export class LossForecast {
   }
 
   #publish(inLog: readonly (Backlog | LightBacklog)[], inTopics: readonly Backlog[]): void {
-    const { config } = this.#parts
     const before = this.#counts
     this.#counts = this.#count([...inLog, ...inTopics])
     this.#expiring = this.#count(inTopics)
+    let kept: ReadonlySet<string> | undefined
     for (const [topic, group, count] of this.totals()) {
       const key = offsetKeyOf(topic, group)
       if (before.has(key)) continue
-      const isKept = config.keepUnconsumedMessages && !this.#expiring.has(key)
-      const effect = isKept ? 'they will keep retention from freeing space' : 'they will be lost'
+      kept ??= new Set(
+        inLog.filter((one) => this.#isKept(one)).map((one) => offsetKeyOf(one.topic, one.group)),
+      )
       const risk = `${count} unconsumed messages of ${topic} are near the end of their retention`
-      this.#log.warn(key, `${risk}: ${effect} unless group ${group} catches up`)
+      const effect =
+        kept.has(key) && !this.#expiring.has(key)
+          ? `group ${group} will keep retention from freeing space: ${WAYS_OUT}`
+          : `they will be lost unless group ${group} catches up`
+      this.#log.warn(key, `${risk}: ${effect}`)
     }
   }
 

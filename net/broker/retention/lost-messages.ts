@@ -26,6 +26,7 @@ const REASONS = {
   command: 'an administrator deleted expired segments',
   topic: "they were older than the topic's reserve.time",
   tier: 'they were older than tieredStoreFileReservedTime',
+  letters: 'moved dead letters took more than a tenth of the disk',
   unknown: 'they were deleted earlier',
 } as const
 export type LossReason = keyof typeof REASONS

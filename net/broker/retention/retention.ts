@@ -1,7 +1,7 @@
 /**
- * What retention means for consumer groups: warnings before they lose messages, counts afterwards,
- * and topics with a lifetime of their own. Every replica keeps segments and hides expired messages
- * by itself. Only a master counts, and its slaves copy the counts.
+ * What retention means for consumers: holds (`hold-rules.ts`), warnings before they lose messages,
+ * counts afterwards, and topics with a lifetime of their own. Every replica keeps segments and hides
+ * expired messages by itself. Only a master counts, and its slaves copy the counts.
  */
 import { describeError } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
@@ -10,6 +10,8 @@ import { countedNameOf, LIGHT_PREFIX } from '../../../engine/format/light-names.
 import type {
   DeletionCause,
   Holder,
+  Question,
+  QueueKey,
   RetentionDecision,
   SegmentRange,
 } from '../../../workers/store/store.ts'
@@ -17,20 +19,22 @@ import { LAST_LOSSES, LOSS_RISKS, LOSSES } from '../../metrics/series.ts'
 import type { SnapshotWriter } from '../../metrics/snapshot-writer.ts'
 import type { OffsetWrapper } from '../../protocol/topic-stats.ts'
 import type { Capability } from '../base/capability.ts'
-import type { Table } from '../base/table.ts'
+import type { Table, TableRound } from '../base/table.ts'
 import { OFFSET_UNKNOWN, topicAndGroup } from '../offsets/consumer-offsets.ts'
-import type { BrokerConfig } from '../options/broker-options.ts'
 import type { SubscriptionGroups } from '../subscriptions/subscription-groups.ts'
 import type { TopicConfigs } from '../topics/topic-configs.ts'
 import { type Backlog, Backlogs, type BacklogsParts } from './backlogs.ts'
+import { HoldRules, type HoldSettings } from './hold-rules.ts'
 import { LightBacklogs, LightGuard } from './light-backlogs.ts'
 import { LightLosses, type LightLossesParts } from './light-losses.ts'
 import { LossForecast } from './loss-forecast.ts'
 import { type GroupQueue, type LossReason, LostMessages } from './lost-messages.ts'
+import { OffsetMoves } from './offset-moves.ts'
 import { SegmentGuard } from './segment-guard.ts'
 import { TopicLifetimes, type TopicLifetimesParts } from './topic-lifetimes.ts'
+import { UnreadTopics } from './unread-topics.ts'
 
-const REASONS: Readonly<Record<DeletionCause, LossReason>> = {
+export const REASONS: Readonly<Record<DeletionCause, LossReason>> = {
   age: 'age',
   space: 'space',
   size: 'space',
@@ -40,7 +44,7 @@ const REASONS: Readonly<Record<DeletionCause, LossReason>> = {
 }
 
 export interface RetentionParts extends BacklogsParts {
-  readonly config: Pick<BrokerConfig, 'keepUnconsumedMessages'>
+  readonly config: HoldSettings
   readonly durability: LightLossesParts['durability']
   readonly openExpiry: TopicLifetimesParts['openExpiry']
   readonly topics: TopicConfigs
@@ -50,7 +54,9 @@ export interface RetentionParts extends BacklogsParts {
 
 export class Retention implements Capability, Holder {
   readonly tables: readonly Table[]
-  readonly #parts: RetentionParts
+  readonly rules: HoldRules
+  readonly #parts: RetentionParts & Pick<LightLossesParts, 'moves' | 'rules'>
+  readonly #unread: UnreadTopics
   readonly #losses: LostMessages
   readonly #backlogs: Backlogs
   readonly #segments: SegmentGuard
@@ -64,13 +70,16 @@ export class Retention implements Capability, Holder {
   #catchingUp: Promise<void> | undefined
 
   /** @throws {ConfigFileError} `BROKER_TABLE_UNREADABLE` */
-  constructor(parts: RetentionParts) {
+  constructor(given: RetentionParts) {
+    this.rules = new HoldRules(given.config)
+    const parts = { ...given, rules: this.rules, moves: new OffsetMoves(given) }
     const { groups, groupTopics, logger, store } = parts
     const backlogs = new Backlogs(parts)
     this.#parts = parts
     this.#backlogs = backlogs
     this.#losses = new LostMessages(store, logger)
-    this.tables = [this.#losses]
+    this.#unread = new UnreadTopics(parts)
+    this.tables = [this.#losses, parts.moves, this.#unread]
     this.#segments = new SegmentGuard({ ...parts, backlogs })
     this.#lifetimes = new TopicLifetimes(parts, ({ topic, queueId }, fromOffset, endOffset) => {
       for (const group of groupTopics.groupsOf(topic)) {
@@ -85,6 +94,7 @@ export class Retention implements Capability, Holder {
       if (deleted.size > 0 && this.#isMaster) this.#losses.removeWhere((_, one) => deleted.has(one))
     })
     store.holds.add('groups', this)
+    store.holds.add('unread topics', this.#unread)
     if (light === undefined) return
     const guard = new LightGuard(parts, (endOffset, found, cause) => {
       this.#lightLosses?.addSegment(endOffset, found, REASONS[cause])
@@ -97,10 +107,21 @@ export class Retention implements Capability, Holder {
     return this.#lightLosses?.areSecured === true
   }
 
+  get wantsRoom(): boolean {
+    return this.rules.keeps('reader', 'early')
+  }
+
+  onTablesCopied({ room }: TableRound): void {
+    this.rules.hasSilentMaster = room === undefined
+  }
+
   /** Counts what the last master has not saved, or this broker has deleted as its slave. */
   onPromotion(): void {
-    const { groups, topics } = this.#parts
+    const { groups, moves, topics } = this.#parts
     this.#isMaster = true
+    this.rules.hasSilentMaster = false
+    moves.lead()
+    this.#unread.lead()
     this.#losses.removeWhere(
       (topic, group) =>
         (topic !== LIGHT_PREFIX && !topics.find(topic)) ||
@@ -115,6 +136,7 @@ export class Retention implements Capability, Holder {
 
   onTopicChange(topic: string, isDeleted: boolean): void {
     this.#lifetimes.update(topic)
+    if (isDeleted) this.#unread.forget(topic)
     if (isDeleted && this.#isMaster) this.#losses.removeWhere((one) => one === topic)
   }
 
@@ -123,6 +145,7 @@ export class Retention implements Capability, Holder {
   }
 
   everySecond(): void {
+    if (this.#isMaster) this.#parts.moves.sweep()
     this.#lifetimes.sweep()
     this.#lightLosses?.secure()
     this.#losses.report()
@@ -132,8 +155,19 @@ export class Retention implements Capability, Holder {
     if (this.#isMaster && !this.#isClosed) void this.#forecast.renew(isTight)
   }
 
-  holds({ endOffset }: SegmentRange): boolean | string {
-    return this.#segments.holds(endOffset)
+  holds({ endOffset }: SegmentRange, question: Question): boolean | string {
+    return this.#segments.holds(endOffset, question)
+  }
+
+  /** Whether the group has unconsumed messages in the segment that is held. */
+  isHeldBy(group: string): boolean {
+    return this.#segments.hasFound(group)
+  }
+
+  /** A pull has got the messages before an offset. @param offsetKey `topic@group` */
+  noteRead(pull: GroupQueue & { readonly offsetKey: string }, nextOffset: number): void {
+    if (this.#parts.offsets.plain.entries.has(pull.offsetKey)) return
+    this.#unread.noteRead(pull.group, pull.topic, pull.queueId, nextOffset)
   }
 
   onDeleting(cause: DeletionCause): void {
@@ -161,13 +195,23 @@ export class Retention implements Capability, Holder {
     const isOwn = committed === OFFSET_UNKNOWN || clients.consumerGroup(group)?.isBroadcasting
     // Before its committed offset, a consumer reads messages again.
     if (isOwn !== true && offset < committed) return
-    const count = minOffset - Math.max(offset, this.#losses.countedOffsetOf(pull))
+    const count = minOffset - Math.max(offset, this.#firstCounted(pull))
     this.#losses.add(pull, count, 'unknown', minOffset)
   }
 
   /** Retries are skipped because the messages of which they are copies have expired. */
   noteExpiredRetries(queue: GroupQueue, count: number): void {
     this.#losses.add(queue, count, 'topic')
+  }
+
+  /** Dead letters have expired before they were finished. */
+  noteLostLetters(queue: GroupQueue, count: number, reason: LossReason): void {
+    this.#losses.add(queue, count, reason)
+  }
+
+  /** The messages of a queue before an offset have been moved, or need no move. */
+  noteMoved(queue: QueueKey, offset: number): void {
+    this.#lifetimes.hideBefore(queue, offset)
   }
 
   /** A consumer of a light queue has passed messages whose topic no longer has them. */
@@ -220,6 +264,7 @@ export class Retention implements Capability, Holder {
 
   async close(): Promise<void> {
     this.#isClosed = true
+    this.#parts.moves.record()
     this.#lightLosses?.close()
     await Promise.all([this.#lifetimes.close(), this.#catchingUp])
     this.#losses.report(0)
@@ -227,8 +272,13 @@ export class Retention implements Capability, Holder {
 
   #count(backlog: Backlog, fromOffset: number, reason: LossReason): void {
     if (!this.#isMaster) return
-    const start = Math.max(fromOffset, this.#losses.countedOffsetOf(backlog))
+    const start = Math.max(fromOffset, this.#firstCounted(backlog))
     this.#losses.add(backlog, this.#backlogs.count(backlog, start), reason, backlog.endOffset)
+  }
+
+  /** Moved messages are not lost. */
+  #firstCounted(queue: GroupQueue): number {
+    return Math.max(this.#losses.countedOffsetOf(queue), this.#lifetimes.floorOf(queue))
   }
 
   async #catchUp(): Promise<void> {

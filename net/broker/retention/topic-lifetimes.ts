@@ -2,7 +2,7 @@
 import { describeError } from '../../../engine/base/errors.ts'
 import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
-import type { OnExpiring, Store, TopicExpiry } from '../../../workers/store/store.ts'
+import type { OnExpiring, QueueKey, Store, TopicExpiry } from '../../../workers/store/store.ts'
 import { lifetimeMsOf } from '../../protocol/reserve-time.ts'
 import type { GroupTopics } from '../offsets/group-topics.ts'
 import { queueIdsOf } from '../topics/queue-ids.ts'
@@ -58,8 +58,18 @@ export class TopicLifetimes {
     if (lifetimeMs > 0) this.#schedules.set(topic, { lifetimeMs, dueMs: 0, expiresMs: 0 })
     else if (!this.#schedules.delete(topic)) return
     this.#expiry.setLifetime(topic, lifetimeMs)
-    this.#parts.store.reads.expiry = this.#schedules.size > 0 ? this.#expiry : undefined
+    this.#parts.store.reads.expiry = this.#expiry.isActive ? this.#expiry : undefined
     this.sweep()
+  }
+
+  /** See {@link TopicExpiry.hideBefore}. */
+  hideBefore(queue: QueueKey, offset: number): void {
+    this.#expiry.hideBefore(queue, offset)
+    this.#parts.store.reads.expiry = this.#expiry.isActive ? this.#expiry : undefined
+  }
+
+  floorOf(queue: QueueKey): number {
+    return this.#expiry.floorOf(queue)
   }
 
   /** Moves the minimum offsets of the topics in which messages have expired. */

@@ -7,6 +7,7 @@ import type { Logger } from '../../../engine/base/logger.ts'
 import { performance } from '../../../engine/base/real-timers.ts'
 import { PropertyName } from '../../../engine/format/message-const.ts'
 import type { Log, Store } from '../../../workers/store/store.ts'
+import { NO_RETRIES_PROPERTY, RESENT_FOR_PROPERTY } from '../../protocol/dead-letters.ts'
 import { setQueue } from '../base/message-source.ts'
 import { type PutHook, type PutMessage, type PutPlace, redirect } from '../base/put-hooks.ts'
 import {
@@ -30,6 +31,8 @@ const ADDED_PROPERTIES = [
   PropertyName.MIN_OFFSET,
   PropertyName.MAX_OFFSET,
   ...DISPENSABLE_PROPERTIES,
+  RESENT_FOR_PROPERTY,
+  NO_RETRIES_PROPERTY,
   PropertyName.DELAY_TIME_LEVEL,
   PropertyName.REAL_TOPIC,
   PropertyName.REAL_QUEUE_ID,
@@ -117,6 +120,10 @@ export function isDeadLetter(
   const { retryMaxTimes } = groups.existing(group)
   const retriesMax = maxReconsumeTimes === UNSET ? retryMaxTimes : maxReconsumeTimes
   if (reconsumeTimes > retriesMax) return true
-  const isFromConsumer = reconsumeTimes > 0 || maxReconsumeTimes !== UNSET
-  return isFromConsumer && locks.isHeld(group, performance.now())
+  return isFromConsumer(reconsumeTimes, maxReconsumeTimes) && locks.isHeld(group, performance.now())
+}
+
+/** Whether a message for a retry topic has failed at its sender, and is not resent by a tool. */
+export function isFromConsumer(reconsumeTimes: number, maxReconsumeTimes = UNSET): boolean {
+  return reconsumeTimes > 0 || maxReconsumeTimes !== UNSET
 }

@@ -14,6 +14,7 @@ import {
 } from '../../../engine/format/stored-message.ts'
 import { INNER_BATCH_FLAG } from '../../../engine/format/sys-flag.ts'
 import type { QueueTail, Store } from '../../../workers/store/store.ts'
+import { NO_RETRIES_PROPERTY } from '../../protocol/dead-letters.ts'
 import { decodeHeader } from '../../protocol/header-table.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
@@ -143,13 +144,13 @@ async function takeBack(
 export async function storeDeadLetter(
   parts: SendBackParts,
   record: Buffer,
-  group: string,
+  { group, readsRetries }: { readonly group: string; readonly readsRetries: boolean },
 ): Promise<void> {
   const { newTopics, topics } = parts
   const topic = topics.createDeadLetterTopic(group)
   if (!newTopics.isSettled(topic)) await newTopics.settled()
   newTopics.assertSaved(topic)
-  const retry = { group, topic, queueNums: 1, delayLevel: -1, reconsumeTimesMax: 0 }
+  const retry = { group, topic, queueNums: 1, delayLevel: -1, reconsumeTimesMax: 0, readsRetries }
   assertDurable(await whenSettled(parts, await storeAgain(parts, record, retry)))
 }
 
@@ -183,6 +184,8 @@ interface Retry {
   /** 0 lets the broker choose. Negative means no more retries. */
   readonly delayLevel: number
   readonly reconsumeTimesMax: number
+  /** @default true, as the consumer that has sent it back does */
+  readonly readsRetries?: boolean
 }
 
 async function storeAgain(parts: SendBackParts, record: Buffer, retry: Retry): Promise<Copy> {
@@ -196,7 +199,7 @@ async function storeAgain(parts: SendBackParts, record: Buffer, retry: Retry): P
   const isDead = message.reconsumeTimes >= retry.reconsumeTimesMax || retry.delayLevel < 0
   const chosenLevel = retry.delayLevel || FIRST_DELAY_LEVEL + message.reconsumeTimes
   const delayLevel = isDead ? 0 : chosenLevel
-  const properties = retryProperties(message, delayLevel)
+  const properties = retryProperties(message, delayLevel, retry.readsRetries ?? true)
   const queueId = retry.topic.queueIdFor(Math.floor(Math.random() * retry.queueNums))
   const source = sourceOfRecord(record, view)
   source.reconsumeTimes += 1
@@ -219,13 +222,15 @@ async function storeAgain(parts: SendBackParts, record: Buffer, retry: Retry): P
 }
 
 /** The original topic and message id are kept over all retries. */
-function retryProperties(message: StoredMessage, delayLevel: number): Buffer {
+function retryProperties(message: StoredMessage, delayLevel: number, readsRetries: boolean): Buffer {
   const { RETRY_TOPIC, ORIGIN_MESSAGE_ID, WAIT_STORE_MSG_OK, DELAY_TIME_LEVEL } = PropertyName
   const properties = new Map(message.properties)
   if (!properties.has(RETRY_TOPIC)) properties.set(RETRY_TOPIC, message.topic)
   if ((properties.get(ORIGIN_MESSAGE_ID) ?? '').trim() === '') {
     properties.set(ORIGIN_MESSAGE_ID, message.messageId)
   }
+  if (readsRetries) properties.delete(NO_RETRIES_PROPERTY)
+  else properties.set(NO_RETRIES_PROPERTY, 'true')
   properties.set(WAIT_STORE_MSG_OK, 'false')
   properties.set(DELAY_TIME_LEVEL, String(delayLevel))
   return encodeProperties(properties)

@@ -36,10 +36,12 @@ const POP_CODES = [
   RequestCode.PEEK_MESSAGE,
   RequestCode.POLLING_INFO,
 ]
-/** Admin requests that change messages. A slave has no handlers for them, and forwards them. */
+/** Admin requests that change messages, or must see all changes. A slave has no handlers for them, and forwards them. */
 const FORWARDED_CODES = [
   RequestCode.CANCEL_WAITING_MESSAGE,
   RequestCode.SKIP_MESSAGE,
+  RequestCode.GET_DEAD_LETTERS,
+  RequestCode.FINISH_DEAD_LETTERS,
   RequestCode.DECIDE_TRANSACTION,
   RequestCode.RESUME_CHECK_HALF_MESSAGE,
 ]

@@ -15,10 +15,11 @@ import type { Connection } from '../../remoting/connection.ts'
 import { FRAME_OVERHEAD_BYTES } from '../../remoting/frame-format.ts'
 import { BrokerError } from '../base/broker-error.ts'
 import { outcomeError } from '../base/store-failure.ts'
+import type { ClientRegistry } from '../clients/client-registry.ts'
 import type { ConsumerOffsets } from '../offsets/consumer-offsets.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
+import { topicOfResent } from '../retry/resent-letters.ts'
 import type { BrokerStats } from '../stats/broker-stats.ts'
-import { topicOfResentPop } from '../subscriptions/pop-retry-topic.ts'
 import type { SubscriptionGroups } from '../subscriptions/subscription-groups.ts'
 import type { NewTopics } from '../topics/new-topics.ts'
 import { isWritablePermission, sendingForbidden } from '../topics/permission.ts'
@@ -37,6 +38,7 @@ export interface SendAdmissionParts {
   readonly newTopics: NewTopics
   readonly groups: SubscriptionGroups
   readonly offsets: ConsumerOffsets
+  readonly clients: Pick<ClientRegistry, 'consumerGroup'>
   readonly stats: BrokerStats
 }
 
@@ -59,7 +61,7 @@ export class SendAdmission {
    * @throws {BrokerError} with RocketMQ's code and remark.
    */
   admit(header: SendMessageRequestHeader, connection: Connection): SendTarget | undefined {
-    const resent = topicOfResentPop(this.#parts, header)
+    const resent = topicOfResent(this.#parts, header)
     if (resent !== undefined) return this.#targetOf(resent, undefined)
     const name = header.topic
     return this.#targets.get(name) ?? this.#check(name, () => this.#find(header, connection))

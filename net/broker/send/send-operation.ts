@@ -8,6 +8,7 @@
  */
 
 import { StoreError } from '../../../engine/base/errors.ts'
+import { performance } from '../../../engine/base/real-timers.ts'
 import { PropertyName } from '../../../engine/format/message-const.ts'
 import { decodeProperties, encodeProperties } from '../../../engine/format/properties-codec.ts'
 import type { RecordSource } from '../../../engine/format/record-encoder.ts'
@@ -19,12 +20,13 @@ import type { Peer } from '../../remoting/peer.ts'
 import { BrokerError } from '../base/broker-error.ts'
 import { connectionState } from '../base/connection-state.ts'
 import type { Durability } from '../base/durability.ts'
-import { appendDispatched } from '../base/light-dispatch.ts'
+import { type Appender, appendDispatched } from '../base/light-dispatch.ts'
 import { setProperties, setQueue } from '../base/message-source.ts'
 import { type PutHook, type PutMessage, type PutPlace, redirect } from '../base/put-hooks.ts'
 import { outcomeError, storeFailure } from '../base/store-failure.ts'
-import { hasRoomToGrow, hasTooLongProperties } from '../base/stored-again.ts'
-import { isDeadLetter, type RetryRules, redirectFailed } from '../retry/dead-letters.ts'
+import { appenderFor, hasRoomToGrow, hasTooLongProperties } from '../base/stored-again.ts'
+import type { Retention } from '../retention/retention.ts'
+import { isDeadLetter, isFromConsumer, type RetryRules, redirectFailed } from '../retry/dead-letters.ts'
 import type { BrokerStats } from '../stats/broker-stats.ts'
 import { appendBatch, appendBatchWhole } from './batch-append.ts'
 import { CopyWaiter } from './copy-waiter.ts'
@@ -48,6 +50,7 @@ export interface SendOperationParts extends RetryRules, LightAdmissionParts {
   readonly waits: SendWaits
   readonly throttle: SendThrottle
   readonly durability: Durability
+  readonly retention: Pick<Retention, 'isHeldBy'>
   readonly putHooks: readonly PutHook[]
   /** The broker's address as records store it. */
   readonly storeHost: Buffer
@@ -120,7 +123,7 @@ export class SendOperation {
     const isSingle = send.form === 'single'
     const place =
       (isSingle ? this.#redirect(send, target) : undefined) ?? target.place(send.queueId)
-    const count = isSingle ? this.#appendSingle(send, place) : this.#appendBatch(send, place)
+    const count = isSingle ? this.#appendSingle(send, place, target) : this.#appendBatch(send, place)
     if (count === 0) return 'segment'
     const byteCount = store.log.appendedOffset - send.physicalOffset
     // As in Java, a message counts for the topic that it is stored in.
@@ -179,15 +182,28 @@ export class SendOperation {
   }
 
   /** @returns the number of messages; 0 when the next segment is not ready */
-  #appendSingle(send: Send, place: PutPlace): number {
+  #appendSingle(send: Send, place: PutPlace, { retryGroup }: SendTarget): number {
     const { store } = this.#parts
     const { log } = store
-    if (!this.#isAppended(appendDispatched(store, send.source, place.tail))) return 0
+    const appender = retryGroup === undefined ? store : this.#appenderOfRetry(send, retryGroup)
+    if (!this.#isAppended(appendDispatched(appender, send.source, place.tail))) return 0
     send.queueOffset = log.lastQueueOffset
     send.physicalOffset = log.lastPhysicalOffset
     send.physicalOffsets = undefined
     place.onAppended?.()
     return 1
+  }
+
+  /**
+   * A consumer commits a failed message once it has sent this copy. The send does not name the
+   * original. But a group that consumes in order fails at its oldest message.
+   */
+  #appenderOfRetry({ maxReconsumeTimes, source }: Send, group: string): Appender {
+    const { locks, retention, store } = this.#parts
+    const isFailed = isFromConsumer(source.reconsumeTimes, maxReconsumeTimes)
+    if (!isFailed || store.log.obstacle === undefined) return store
+    const isHeld = locks.isHeld(group, performance.now()) && retention.isHeldBy(group)
+    return appenderFor(store, isHeld ? 0 : Number.POSITIVE_INFINITY)
   }
 
   /** See {@link #appendSingle}. */

@@ -1,17 +1,10 @@
-/** The topic from which a group pops its retries, and the dead letters that are resent to it. */
-import { PropertyName } from '../../../engine/format/message-const.ts'
-import { propertiesFromString } from '../../../engine/format/properties-codec.ts'
+/** The topic from which a group pops its retries. */
 import { RetryKind, storedTopicOf } from '../../protocol/pop/retry-topics.ts'
-import { ResponseCode } from '../../protocol/response-code.ts'
-import type { SendMessageRequestHeader } from '../../protocol/send-message.ts'
-import { groupOfRetryTopic } from '../../protocol/system-topics.ts'
-import { BrokerError } from '../base/broker-error.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 import { topicConfig } from '../topics/first-topics.ts'
 import type { Topic } from '../topics/topic.ts'
 import { isPriorityTopic } from '../topics/topic-attributes.ts'
 import type { TopicConfigs } from '../topics/topic-configs.ts'
-import { isBroadcastGroup } from './group-attributes.ts'
 import { hasOffset, isSharedRetryName, type RetryTables } from './retry-owners.ts'
 import type { SubscriptionGroups } from './subscription-groups.ts'
 
@@ -52,26 +45,4 @@ function retryKindFor(parts: PopRetryTopicParts, group: string, topic: string): 
   const isTaken = parts.topics.find(name) !== undefined && !hasOffset(parts, group, name)
   const isV2 = parts.config.enableRetryTopicV2 || isTaken || isSharedRetryName(parts, group, topic)
   return isV2 || !parts.topics.isStorable(name) ? RetryKind.V2 : RetryKind.V1
-}
-
-/**
- * Tools resend a dead letter to `%RETRY%group`, which POP consumers do not read. One that the group
- * has popped goes to its POP retry topic instead.
- * @returns undefined for any other message
- * @throws {BrokerError} when its topic or its group does not exist, or the group broadcasts
- */
-export function topicOfResentPop(
-  parts: PopRetryTopicParts,
-  header: SendMessageRequestHeader,
-): Topic | undefined {
-  const group = groupOfRetryTopic(header.topic)
-  if (group === undefined || header.batch || (header.reconsumeTimes ?? 0) > 0) return undefined
-  const properties = propertiesFromString(header.properties ?? '')
-  const topic = properties.get(PropertyName.DLQ_ORIGIN_TOPIC)
-  if (topic === undefined || properties.get(PropertyName.ORIGIN_GROUP) !== group) return undefined
-  if (isBroadcastGroup(parts.groups.existing(group))) {
-    const remark = `group ${group} broadcasts and has no retry topic: send the message to ${topic}`
-    throw new BrokerError(ResponseCode.MESSAGE_ILLEGAL, remark)
-  }
-  return popRetryTopic(parts, group, topic)
 }

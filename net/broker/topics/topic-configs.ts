@@ -40,6 +40,7 @@ import { type SystemTopicOptions, systemTopics, topicConfig } from './first-topi
 import { isInheritedPermission, PERM_INHERIT } from './permission.ts'
 import { ANY_NAMES, claimTopics, type StorableNames } from './storable-names.ts'
 import { Topic } from './topic.ts'
+import { isPriorityTopic } from './topic-attributes.ts'
 
 /** DLQ_NUMS_PER_GROUP. */
 const DEAD_LETTER_QUEUE_NUMS = 1
@@ -341,9 +342,16 @@ export class TopicConfigs implements Capability {
     return this.put({ ...known.config, readQueueNums: queueNums, writeQueueNums: queueNums })
   }
 
-  /** @internal The queue for a message that is meant for this one. See {@link Topic.queueIdFor}. */
+  /**
+   * @internal The queue for a message that has waited for this one. If the topic has given it up
+   * meanwhile, or is about to, that is one of those that stay.
+   */
   queueIdFor(name: string, queueId: number): number {
-    return this.find(name)?.queueIdFor(queueId) ?? queueId
+    const config = this.find(name)?.config
+    if (config === undefined) return queueId
+    const count = Math.min(config.readQueueNums || Infinity, config.writeQueueNums || Infinity)
+    if (queueId < count) return queueId
+    return isPriorityTopic(config) ? count - 1 : queueId % count
   }
 
   /** The topic of a group's dead letters. It is created if it is missing. */

@@ -4,7 +4,7 @@
  *
  * Only questions that went out count. While a group has no connected producer, its messages wait,
  * until they are as old as `fileReservedTime` and the log is about to expire. With
- * `keepUnconsumedMessages` it does not expire under them.
+ * `keepUnconsumedMessages=true` it does not expire under them.
  */
 import { describeError } from '../../../engine/base/errors.ts'
 import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
@@ -128,7 +128,7 @@ export class TransactionChecker {
   /** Messages from before this time are about to expire. */
   get #oldestMs(): number {
     const { config, log } = this.#parts.store
-    const mayExpire = config.expire && !this.#parts.config.keepUnconsumedMessages
+    const mayExpire = config.expire && this.#parts.config.keepUnconsumedMessages !== true
     return mayExpire ? log.clock() - config.fileReservedMs : 0
   }
 

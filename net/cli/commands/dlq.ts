@@ -1,25 +1,29 @@
-import { Command } from 'commander'
+import { Command, InvalidArgumentError } from 'commander'
 import { integerArgument } from '../arguments.ts'
-import type { DeadLetterArguments, ResendArguments, SkipArguments } from '../dead-letters.ts'
+import type { DeadLetterArguments, PurgeArguments, ResendArguments } from '../dead-letters.ts'
 import { nameServersOption } from '../name-servers.ts'
+import type { SkipArguments } from '../skip-message.ts'
+import { TIME_EXAMPLES, timeOf } from '../time-argument.ts'
 
 const EXAMPLES = `
-Dead letters are messages that a group failed to consume after all retries. Sending them again does
-not remove them: they stay until the log expires.
+Dead letters are messages that a group failed to consume after all retries. They stay until they
+are resent, purged, or consumed from their topic.
 
 Examples:
+  agena dlq list                             those of all groups
   agena dlq list readers                     time, id, retries, original topic and id of each
   agena dlq read readers --id 7F00…          the body of one
   agena dlq read readers --json              everything, as JSON
   agena dlq resend readers --id 7F00…        to this group only
   agena dlq resend readers --all --to-topic  to the original topics, for all their groups
+  agena dlq purge readers --until -30d       discards the old ones
   agena dlq skip readers -t Orders -q 2      the message that blocks this queue
 `
 
 const RESEND_HELP = `
 The message goes to this group only, as a retry with all attempts left; with --to-topic, to all
-groups of its original topic. It keeps its id and its original topic and id. A FIFO group of gRPC or
-POP consumers gets no retries: use --to-topic.
+groups of its original topic. It keeps its id and its original topic and id. The command fails for
+a group that reads no retries, such as one of polling, broadcasting, lite or FIFO POP consumers.
 `
 
 const SKIP_HELP = `
@@ -31,10 +35,10 @@ queue, offset and id of the message.
 /** `agena dlq`. */
 export function dlqCommand(): Command {
   return new Command('dlq')
-    .description('List, read and resend the dead letters of a group, or skip a message.')
+    .description('List, read, resend and purge dead letters, or skip a message.')
     .addCommand(
-      printingCommand('list', 'List dead letters with their origins.').action(
-        async (group: string, options: DeadLetterArguments) => {
+      printingCommand('list', 'List dead letters with their origins.', '[group]').action(
+        async (group: string | undefined, options: DeadLetterArguments) => {
           const { listDeadLetters } = await import('../dead-letters.ts')
           await listDeadLetters(group, options)
         },
@@ -58,6 +62,14 @@ export function dlqCommand(): Command {
           await resendDeadLetters(group, options)
         }),
     )
+    .addCommand(
+      groupCommand('purge', 'Discard dead letters.')
+        .option('--all', 'all dead letters of the group')
+        .action(async (group: string, options: PurgeArguments) => {
+          const { purgeDeadLetters } = await import('../dead-letters.ts')
+          await purgeDeadLetters(group, options)
+        }),
+    )
     .addCommand(skipCommand())
     .addHelpText('after', EXAMPLES)
 }
@@ -75,21 +87,30 @@ function skipCommand(): Command {
     .option('--dry-run', 'only print the message')
     .addHelpText('after', SKIP_HELP)
     .action(async (group: string, options: SkipArguments) => {
-      const { skipToDeadLetters } = await import('../dead-letters.ts')
+      const { skipToDeadLetters } = await import('../skip-message.ts')
       await skipToDeadLetters(group, options)
     })
 }
 
-function groupCommand(name: string, description: string): Command {
+function groupCommand(name: string, description: string, group = '<group>'): Command {
   return new Command(name)
     .description(description)
-    .argument('<group>', 'consumer group')
+    .argument(group, 'consumer group')
     .addOption(nameServersOption())
     .option('--id <id...>', 'only these, by their id or original id')
+    .option('--key <key...>', 'only those with one of these keys')
+    .option('--since <time>', 'only those that failed then or later', pastTime)
+    .option('--until <time>', 'only those that failed then or earlier', pastTime)
 }
 
-function printingCommand(name: string, description: string): Command {
-  return groupCommand(name, description)
+function pastTime(text: string): number {
+  const timeMs = timeOf(text)
+  if (timeMs === undefined) throw new InvalidArgumentError(`Use a time such as ${TIME_EXAMPLES}.`)
+  return timeMs
+}
+
+function printingCommand(name: string, description: string, group?: string): Command {
+  return groupCommand(name, description, group)
     .option('--count <n>', 'stop after this number', integerArgument(1))
     .option('--json', 'print each message as a JSON object')
 }

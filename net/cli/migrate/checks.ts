@@ -19,6 +19,7 @@ import {
 } from '../../broker/topics/topic-attributes.ts'
 import { REPEATED_MAX } from '../../broker/transaction/transaction-ends.ts'
 import { NO_TLS } from '../../client/instance/client-tls.ts'
+import { JAVA_BEHAVIOR } from '../../settings/java-defaults.ts'
 import { JAVA_KEYS } from '../../settings/java-keys.ts'
 import { givenTls } from '../given-tls.ts'
 import { missingLog } from '../inspect/inspect-store.ts'
@@ -127,7 +128,8 @@ async function* changedDefaults({ file, config, root, broker }: Facts): Findings
     yield step('START_OPTION', `start Agena with --data ${resolve(root)}`)
   if (!file.has('bindAddress')) yield step('START_OPTION', 'start Agena with --host 0.0.0.0')
   for (const [key, own] of settingsOf(config)) {
-    const theirs = (broker === undefined ? javaDefaultOf(key) : broker.settings.get(key)) || own
+    const present = broker === undefined ? javaDefaultOf(key) : broker.settings.get(key)
+    const theirs = present || JAVA_BEHAVIOR.get(key) || own
     const isElected = config.enableControllerMode && ['brokerId', 'brokerRole'].includes(key)
     if (QUOTA_KEYS.includes(key) && !config.enableLmq) continue
     if (file.has(key) || theirs === own || isElected || key === 'storePathRootDir') continue

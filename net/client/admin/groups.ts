@@ -55,7 +55,7 @@ export interface QueueLoss {
   readonly lostAgoMs: number | undefined
   /** Messages that are near the end of their retention. */
   readonly atRiskCount: number
-  /** Those of them that `keepUnconsumedMessages` keeps; undefined without any. */
+  /** Those of them that retention keeps; undefined without any. */
   readonly keptCount?: number | undefined
   /** True while the group has not moved past its lost messages. */
   readonly isOvertaken?: boolean | undefined

@@ -3,6 +3,7 @@
 import { performance } from '../../../engine/base/real-timers.ts'
 import { PropertyName } from '../../../engine/format/message-const.ts'
 import { propertiesToString } from '../../../engine/format/properties-codec.ts'
+import { MOVE_PROPERTY, RESENT_FOR_PROPERTY } from '../../protocol/dead-letters.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import {
   GetSubscriptionGroupConfigRequestHeader,
@@ -38,6 +39,8 @@ const DELIVERY_PROPERTIES = [
   PropertyName.REAL_TOPIC,
   PropertyName.REAL_QUEUE_ID,
   PropertyName.WAIT_STORE_MSG_OK,
+  MOVE_PROPERTY,
+  RESENT_FOR_PROPERTY,
 ] as const
 
 export function originOf({ messageId, properties, topic }: ReceivedMessage): Origin {
@@ -63,21 +66,29 @@ export class DeadLetterSender implements AsyncDisposable {
   /**
    * Sends a dead letter of `group` to this group again, with all attempts left.
    * @param toOrigin to its original topic instead, for all groups there
-   * @throws {ClientError} `CLIENT_OPTION_INVALID` for a group of lite consumers, and as any send
+   * @throws {ClientError} when the group would not get it, when it is not stored durably, and as
+   *   any send
    */
   async send(message: ReceivedMessage, group: string, toOrigin: boolean): Promise<SendResult> {
-    if (!toOrigin) await this.#checkReadsRetries(message, group)
-    const topic = toOrigin ? originOf(message).originTopic : retryTopicOf(group)
-    const again = outgoing(message, topic)
-    if (toOrigin || !wasPoppedBy(message, group)) {
-      const choice = toOrigin ? resendChoice(message) : undefined
-      return this.#pipeline.send(again, { timeoutMs: SEND_TIMEOUT_MS, choice })
-    }
-    // Its broker moves it to the POP retry topic. `%RETRY%group` need not exist for that.
+    const result = await (toOrigin ? this.#toOrigin(message) : this.#toGroup(message, group))
+    if (result.status === 'SEND_OK') return result
+    const text = `${message.messageId} is resent, but not durably (${result.status})`
+    throw new ClientError('CLIENT_REQUEST_REFUSED', `${text}, so it stays a dead letter`)
+  }
+
+  #toOrigin(message: ReceivedMessage): Promise<SendResult> {
+    const again = outgoing(message, originOf(message).originTopic)
+    return this.#pipeline.send(again, { timeoutMs: SEND_TIMEOUT_MS, choice: resendChoice(message) })
+  }
+
+  /** The letter's broker knows how the group consumes. `%RETRY%group` need not exist for that. */
+  async #toGroup(message: ReceivedMessage, group: string): Promise<SendResult> {
+    await this.#checkReadsRetries(message, group)
     const { routes } = this.#instance
     const { brokerName } = message.queue
     if (routes.masterAddress(brokerName) === undefined) await routes.refresh(message.queue.topic)
-    const choice = { topic, brokerName, queueId: 0 }
+    const choice = { topic: retryTopicOf(group), brokerName, queueId: 0 }
+    const again = outgoing(message, choice.topic, group)
     return this.#pipeline.send(again, { timeoutMs: SEND_TIMEOUT_MS, choice })
   }
 
@@ -104,14 +115,10 @@ export class DeadLetterSender implements AsyncDisposable {
   }
 }
 
-function wasPoppedBy({ properties }: ReceivedMessage, group: string): boolean {
-  const { DLQ_ORIGIN_TOPIC, ORIGIN_GROUP } = PropertyName
-  return properties.has(DLQ_ORIGIN_TOPIC) && properties.get(ORIGIN_GROUP) === group
-}
-
-function outgoing(message: ReceivedMessage, topic: string) {
+function outgoing(message: ReceivedMessage, topic: string, group?: string) {
   const properties = new Map(message.properties)
   for (const name of DELIVERY_PROPERTIES) properties.delete(name)
+  if (group !== undefined) properties.set(RESENT_FOR_PROPERTY, group)
   return {
     body: message.body,
     sysFlag: 0,

@@ -1,78 +1,131 @@
-/** Lists dead letters, and sends them again with the outcome of each. */
-import type { ReceivedMessage } from '../../client/admin/index.ts'
+/** Lists the unfinished dead letters, and sends them again with the outcome of each. */
+import {
+  finishLetters,
+  type LetterQueue,
+  letterQueuesAt,
+  messagesAt,
+  rangeOf,
+} from '../../client/admin/dead-letters.ts'
+import type { AdminClient, ReceivedMessage } from '../../client/admin/index.ts'
 import { inParallel } from '../../client/instance/in-parallel.ts'
+import { historyOf } from '../../protocol/dead-letters.ts'
+import { hasOffset, type OffsetRange, sizeOf, within } from '../../protocol/offset-ranges.ts'
 import { DEAD_LETTER_PREFIX } from '../../protocol/system-topics.ts'
 import type { DeadLetterGroup, ResendOutcome } from '../action-answers.ts'
 import type { Actions, Questions } from '../api.ts'
 import type { Input } from '../input.ts'
 import type { MessagePage } from '../message-answers.ts'
 import { messageRow } from '../messages/message-rows.ts'
-import { newestFirst } from '../messages/newest-first.ts'
+import { endsIn, keyOf, type Piece, pageOf } from '../messages/newest-first.ts'
 import { messageAt } from '../questions/messages.ts'
-import { topicRows } from '../questions/topics.ts'
 import { failureText, invalid } from '../refusals.ts'
 import { t } from '../text/translate.ts'
 import type { Workspace } from '../workspace.ts'
 
 /** An action with more would take longer than a browser waits. */
 const RESEND_MAX = 1_000
+/** Letters that a page reads from each queue. */
+const PIECE_COUNT = 50
 
 export const deadLetterQuestions: Questions = {
-  '/api/dead-letters': (workspace) => deadLetterGroups(workspace),
-  '/api/dead-letters/*': ({ admin, watch }, { query, rest }) =>
-    deadLetters({ admin, watch }, rest, query.get('after') ?? undefined),
+  '/api/dead-letters': ({ admin }) => deadLetterGroups(admin),
+  '/api/dead-letters/*': ({ admin }, { query, rest }) =>
+    deadLetters(admin, rest, query.get('after') ?? undefined),
 }
 
 export const deadLetterActions: Actions = {
   resend: (workspace, input) => resend(workspace, input),
 }
 
-async function deadLetterGroups({ admin, watch }: Workspace): Promise<readonly DeadLetterGroup[]> {
-  const names = (await topicRows(admin, watch)).map(({ name }) => name)
-  const topics = names.filter((name) => name.startsWith(DEAD_LETTER_PREFIX))
-  const groups = await inParallel(topics, async (topic): Promise<DeadLetterGroup> => {
-    const { queues } = await admin.topics.status(topic)
-    return {
-      name: topic.slice(DEAD_LETTER_PREFIX.length),
-      count: queues.reduce((sum, { maxOffset, minOffset }) => sum + maxOffset - minOffset, 0),
-      lastMs: Math.max(0, ...queues.map(({ lastUpdateTimestampMs }) => lastUpdateTimestampMs)),
-    }
+/** Those with unfinished letters. */
+async function queuesOf(admin: AdminClient, group?: string): Promise<LetterQueue[]> {
+  const answers = await inParallel(await admin.masters(), (broker) =>
+    letterQueuesAt(admin, broker, group),
+  )
+  return answers.flatMap(({ queues }) => queues).filter(({ unfinished }) => unfinished.length > 0)
+}
+
+async function deadLetterGroups(admin: AdminClient): Promise<readonly DeadLetterGroup[]> {
+  const byGroup = Map.groupBy(await queuesOf(admin), ({ group }) => group)
+  const groups = await inParallel([...byGroup], async ([name, queues]) => {
+    const pieces = await inParallel(queues, (queue) => readPiece(admin, queue, queue.maxOffset, 1))
+    const times = pieces.flatMap(({ messages }) => messages.map((one) => historyOf(one).firstMs))
+    const count = queues.reduce((sum, { unfinished }) => sum + sizeOf(unfinished), 0)
+    return { name, count, lastMs: Math.max(0, ...times) }
   })
-  const full = groups.filter(({ count }) => count > 0)
-  return full.sort((left, right) => right.lastMs - left.lastMs)
+  return groups.toSorted((left, right) => right.lastMs - left.lastMs)
 }
 
 async function deadLetters(
-  { admin, watch }: Pick<Workspace, 'admin' | 'watch'>,
+  admin: AdminClient,
   group: string,
   after: string | undefined,
 ): Promise<MessagePage> {
-  await watch.start()
-  const query = { topic: DEAD_LETTER_PREFIX + group, untilMs: undefined, after }
-  const { messages, next } = await newestFirst(admin, query)
+  const ends = endsIn(after)
+  const pieces = await inParallel(await queuesOf(admin, group), (queue) => {
+    const end = after === undefined ? queue.maxOffset : (ends.get(keyOf(queue)) ?? 0)
+    return readPiece(admin, queue, end, PIECE_COUNT)
+  })
+  const { messages, next } = pageOf(pieces)
   return {
-    messages: messages.map(messageRow),
+    messages: messages.map((one) => ({ ...messageRow(one), storedMs: historyOf(one).firstMs })),
     next: next ?? null,
     reachedMs: messages.at(-1)?.storeTimestampMs ?? null,
   }
 }
 
+/** Reads the last unfinished letters before an offset. */
+async function readPiece(
+  admin: AdminClient,
+  queue: LetterQueue,
+  end: number,
+  count: number,
+): Promise<Piece> {
+  const unfinished = within(queue.unfinished, { from: 0, to: end })
+  const ranges: OffsetRange[] = []
+  let leftCount = count
+  for (const { from, to } of unfinished.toReversed()) {
+    if (leftCount === 0) break
+    ranges.unshift({ from: Math.max(from, to - leftCount), to })
+    leftCount -= sizeOf(ranges.slice(0, 1))
+  }
+  const read = await inParallel(ranges, (range) => Array.fromAsync(messagesAt(admin, queue, range)))
+  const [first = end, start = end] = [unfinished[0]?.from, ranges[0]?.from]
+  return { queue, first, start, end, messages: read.flat() }
+}
+
 /** Goes on when one fails, so that the answer has an outcome for each. */
 async function resend(workspace: Workspace, input: Input): Promise<readonly ResendOutcome[]> {
+  const { admin } = workspace
   const group = input.text('group')
   const toOrigin = input.flag('toOrigin')
-  const places = input.texts('places')
+  const places = [...new Set(input.texts('places'))]
   if (places.length > RESEND_MAX)
     throw invalid('Select at most {count} messages.', { count: RESEND_MAX })
-  const topic = DEAD_LETTER_PREFIX + group
-  return inParallel(places, async (place): Promise<ResendOutcome> => {
+  const queues = await queuesOf(admin, group)
+  // A letter that is resent and cannot be finished would be offered again.
+  for (const queue of queues) if (queue.canFinish) await finishLetters(admin, queue, [])
+  const sent = new Map<LetterQueue, Map<string, ReceivedMessage>>()
+  const errors = new Map<string, string>()
+  await inParallel(places, async (place) => {
     try {
-      const message: ReceivedMessage | undefined = await messageAt(workspace.admin, topic, place)
-      if (message === undefined) return { place, error: t('expired') }
+      const message = await messageAt(admin, DEAD_LETTER_PREFIX + group, place)
+      if (message === undefined) return void errors.set(place, t('expired'))
+      const queue = queues.find((one) => keyOf(one) === keyOf(message.queue))
+      if (queue === undefined || !hasOffset(queue.unfinished, message.queueOffset)) {
+        return void errors.set(place, t('already resent, purged or consumed'))
+      }
       await workspace.deadLetterSender.send(message, group, toOrigin)
-      return { place, error: null }
+      if (queue.canFinish) sent.getOrInsert(queue, new Map()).set(place, message)
     } catch (error) {
-      return { place, error: failureText(error) }
+      errors.set(place, failureText(error))
     }
   })
+  for (const [queue, letters] of sent) {
+    await finishLetters(admin, queue, [...letters.values()].map(rangeOf)).catch((error) => {
+      const text = t('sent, but still listed: {reason}', { reason: failureText(error) })
+      for (const place of letters.keys()) errors.set(place, text)
+    })
+  }
+  return places.map((place) => ({ place, error: errors.get(place) ?? null }))
 }

@@ -18,6 +18,7 @@ export function messageRow(message: ReceivedMessage): MessageRow {
     bodyStart: bodyStart(body),
     retryCount: reconsumeTimes,
     originTopic: properties.get(PropertyName.RETRY_TOPIC) ?? message.topic,
+    liteTopic: properties.get(PropertyName.LITE_TOPIC),
   }
 }
 

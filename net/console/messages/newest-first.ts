@@ -62,7 +62,7 @@ async function placesOf(
   { after, topic, untilMs }: NewestQuery,
 ): Promise<readonly Place[]> {
   const { queues } = await admin.topics.status(topic)
-  const known = new Map(after?.split(',').map((text) => [placeOf(text).key, placeOf(text).offset]))
+  const known = endsIn(after)
   return inParallel(queues, async ({ brokerName, maxOffset, minOffset, queueId }) => {
     const queue = { topic, brokerName, queueId }
     const place = { queue, first: minOffset, end: maxOffset }
@@ -111,7 +111,12 @@ export function pageOf<M extends Placed>(pieces: readonly Piece<M>[]): NewestPag
   return { messages, next: left.length === 0 ? undefined : left.join(',') }
 }
 
-function keyOf({ brokerName, queueId }: Pick<MessageQueue, 'brokerName' | 'queueId'>): string {
+/** The offsets in a page's `next`, by {@link keyOf}. */
+export function endsIn(next: string | undefined): ReadonlyMap<string, number> {
+  return new Map(next?.split(',').map((text) => [placeOf(text).key, placeOf(text).offset]))
+}
+
+export function keyOf({ brokerName, queueId }: Pick<MessageQueue, 'brokerName' | 'queueId'>): string {
   return `${brokerName}:${queueId}`
 }
 

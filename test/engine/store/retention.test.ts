@@ -157,7 +157,7 @@ describe('writing', () => {
     const rules = { ...EXPIRING, diskFreeBytesEnough: GIB }
     const decide = (percent: number) =>
       decideRetention(rules, facts({ space: disk(percent), ...young }))
-    expect(decide(91)).toEqual({ deletion: undefined, isTight: false, shortage: undefined })
+    expect(decide(91)).toMatchObject({ deletion: undefined, isTight: false, shortage: undefined })
     expect(decide(99.5)).toMatchObject({
       deletion: 'space',
       shortage: { code: 'STORE_SPACE_SHORT' },
@@ -192,7 +192,7 @@ describe('a store with its log on another disk', () => {
     const full = decideRetention(EXPIRING, facts({ queueSpace: small(91), ...young }))
     expect(full).toMatchObject({ deletion: 'space', isTight: true })
     expect(full.shortage?.message).toContain('of 10.0 GiB in use (91%)')
-    expect(decideRetention(EXPIRING, facts({ queueSpace: small(40), ...young }))).toEqual({
+    expect(decideRetention(EXPIRING, facts({ queueSpace: small(40), ...young }))).toMatchObject({
       deletion: undefined,
       isTight: false,
       shortage: undefined,

@@ -1,11 +1,11 @@
 /**
- * Goal: dead letters are listed, read and sent again from a terminal, and keep their ids.
+ * Goal: dead letters are listed, read, sent again and purged from a terminal, and keep their ids.
  * Method: the commands against a standalone in this process, whose dead letters
  * a consumer that gives up has made.
  */
 
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
-import { Producer, PushConsumer, type ReceivedMessage } from '../../../net/client/index.ts'
+import { LitePullConsumer, Producer, PushConsumer, type ReceivedMessage } from '../../../net/client/index.ts'
 import { callAgena } from '../../helpers/called-agena.ts'
 import { RunningStandalone } from '../../helpers/running-standalone.ts'
 import { bodiesOf, Subscription } from '../broker/pop/pop-broker.ts'
@@ -83,9 +83,19 @@ test('list says when, which, how often tried, and where from', async () => {
   expect(JSON.parse(json.stdout)).toMatchObject({ originTopic: 'Orders', reconsumeTimes: 1 })
 })
 
-test('a group that never gave up has none', async () => {
-  const listed = await callAgena(['dlq', 'list', 'others', ...names])
-  expect(listed).toEqual({ exitCode: 0, stdout: '', stderr: 'others has no dead letters\n' })
+test('a group that never gave up has none, and a misspelt one is an error', async () => {
+  const list = () => callAgena(['dlq', 'list', 'others', ...names])
+  expect(await list()).toMatchObject({ exitCode: 1, stderr: expect.stringContaining('a group named') })
+  await new Subscription((...request) => running.ask(...request), 'Orders', 'others').saveGroup({})
+  expect(await list()).toEqual({ exitCode: 0, stdout: '', stderr: 'others has no dead letters\n' })
+})
+
+test('list selects by key and time, and names the group if it has none', async () => {
+  const list = async (...words: string[]) =>
+    linesOf((await callAgena(['dlq', 'list', ...names, ...words])).stdout)
+  expect(await list('--key', 'two')).toEqual([expect.stringMatching(/^readers 20.* two$/)])
+  expect(await list('--since', '-1h')).toHaveLength(3)
+  expect(await list('--until', '-1h')).toEqual([])
 })
 
 test('read prints bodies, or everything', async () => {
@@ -122,8 +132,8 @@ test('resend to the topic is for all its groups; an unknown id is an error', asy
   const before = ends()
   const sent = await callAgena(['dlq', 'resend', GROUP, ...names, '--all', '--to-topic'])
   expect(sent.exitCode).toBe(0)
-  expect(linesOf(sent.stdout).map((line) => line.split(' ')[1])).toEqual(Array(3).fill('Orders'))
-  expect(ends()).toBe(before + 3)
+  expect(linesOf(sent.stdout).map((line) => line.split(' ')[1])).toEqual(Array(2).fill('Orders'))
+  expect(ends(), 'the third was resent before').toBe(before + 2)
   const unknown = await callAgena(['dlq', 'resend', GROUP, ...names, '--id', 'nobody'])
   expect(unknown.exitCode).toBe(1)
   expect(unknown.stderr).toContain('no dead letter')
@@ -161,6 +171,30 @@ test('resend reaches a popping group without a route for its retries', async () 
   const words = [reader.group, '-n', closed.server.nameServerAddress]
   const list = async () => linesOf((await callAgena(['dlq', 'list', ...words])).stdout)
   await expect.poll(list, WAIT).toHaveLength(3)
+  const id = (await list())[1]!.split(' ')[1]!
+  const purged = await callAgena(['dlq', 'purge', ...words, '--id', id])
+  expect(purged).toMatchObject({ exitCode: 0, stderr: expect.stringContaining('purged 1 dead') })
   expect(await callAgena(['dlq', 'resend', ...words, '--all'])).toMatchObject({ exitCode: 0 })
-  expect(bodiesOf(await reader.take(3))).toEqual(['a', 'b', 'c'])
+  expect(bodiesOf(await reader.take(2))).toEqual(['a', 'c'])
+  expect(await list()).toEqual([])
+})
+
+test('resend fails for a group that polls, whether it runs or not', async () => {
+  const dlq = (...words: string[]) => callAgena(['dlq', ...words, 'polling', ...names])
+  const resend = () => dlq('resend', '--all')
+  const failure = { exitCode: 1, stderr: expect.stringContaining('--to-topic') }
+  const reader = new Subscription((...request) => running.ask(...request), 'Polled', 'polling')
+  await reader.createTopic(1)
+  await reader.saveGroup({})
+  await reader.send(['poison'])
+  await dlq('skip', '-t', 'Polled', '-q', '0', '-o', '0')
+  expect(await resend()).toMatchObject(failure)
+  await using _consumer = await LitePullConsumer.start({
+    nameServers: [running.server.nameServerAddress],
+    group: 'polling',
+    subscriptions: { Polled: '*' },
+  })
+  expect(await resend()).toMatchObject(failure)
+  expect(await dlq('purge')).toMatchObject({ exitCode: 2 })
+  expect((await dlq('purge', '--all')).stderr).toBe('purged 1 dead letter of polling\n')
 })

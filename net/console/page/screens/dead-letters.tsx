@@ -78,7 +78,7 @@ export function GroupDeadLetters({ group }: { readonly group: string }) {
     <>
       <h1>{t('Dead letters of {group}', { group })}</h1>
       <p class="lead">
-        {t('They stay in the dead-letter queue until they expire, even after a resend.')}
+        {t('They stay until they are resent, purged, or consumed from their topic.')}
       </p>
       <Resend
         group={group}
@@ -175,7 +175,7 @@ interface LetterProps {
 }
 
 function Letter({ isChosen, message, outcome, toggle }: LetterProps) {
-  const { bodyStart, keys, place, storedMs } = message
+  const { bodyStart, keys, liteTopic, place, storedMs } = message
   const wasSent = outcome !== undefined && outcome.error === null
   return (
     <tr>
@@ -190,7 +190,7 @@ function Letter({ isChosen, message, outcome, toggle }: LetterProps) {
       <td class="time">
         <a href={`#${messageAddress(message)}`}>{exactTime(storedMs)}</a>
       </td>
-      <td class="keys">{keys.join(' ')}</td>
+      <td class="keys">{[liteTopic ?? [], keys].flat().join(' ')}</td>
       <td class="body">
         <code>{bodyStart}</code>
       </td>

@@ -248,8 +248,8 @@ export const CHINESE_PAGE = {
   'No dead letters': '没有死信',
   'A message goes to the dead-letter queue when its last retry has failed.':
     '消息在最后一次重试失败后进入死信队列。',
-  'They stay in the dead-letter queue until they expire, even after a resend.':
-    '即使已重新发送，死信也会留在死信队列中，直到过期。',
+  'They stay until they are resent, purged, or consumed from their topic.':
+    '死信会一直保留，直到被重新发送、清除，或从其主题中被消费。',
   'Select none': '取消全选',
   'Select all shown': '全选已显示的消息',
   'Resend to the original topic': '重新发送到原主题',
@@ -269,8 +269,8 @@ export const CHINESE_PAGE = {
   'Messages expired before the group consumed them.': '消息在该消费者组消费之前已过期。',
   'The group is up to date.': '该消费者组没有堆积。',
   'No consumer is connected': '没有在线的消费者',
-  'Its committed offsets will be deleted. Its dead letters stay until they expire.':
-    '它的消费位点将被删除；它的死信会保留到过期。',
+  'Its committed offsets will be deleted. Its dead letters stay until they are purged.':
+    '它的消费位点将被删除；它的死信会保留到被清除。',
   'Consumption is enabled.': '已开启消费。',
   'Enable consumption': '开启消费',
   Close: '关闭',

@@ -260,6 +260,8 @@ export const CHINESE_SERVER = {
   '{brokerName} at {address} is not missing.': '{brokerName}（{address}）并未失联。',
 
   expired: '已过期',
+  'already resent, purged or consumed': '已被重新发送、清除或消费',
+  'sent, but still listed: {reason}': '已发送，但仍在列表中：{reason}',
   'Select at most {count} messages.': '最多只能选择 {count} 条消息。',
 
   'The message has expired.': '该消息已过期。',

@@ -47,6 +47,8 @@ export const BROKER_SETTINGS = {
   deleteWhen: Array.from({ length: 24 }, (_, hour) => String(hour).padStart(2, '0')).join(';'),
   cleanResourceInterval: 500,
   deleteCommitLogFilesInterval: 1,
+  // Steps expire the log under consumers that lag.
+  keepUnconsumedMessages: false,
   cleanFileForciblyEnable: false,
   // A request raises it to feign a full disk, which has to end with the process.
   diskFreeBytesMin: FREE_BYTES_MIN.usual,

@@ -32,7 +32,7 @@ test('a table that the master does not support is skipped, but no other failure 
   const master = new Master({ slaveOf: 'master:1', haMasterAddress: '' }, {
     invoke,
   } as unknown as RemotingClient)
-  const store = { obstacle: undefined, flushedOffset: 0 }
+  const store = { obstacle: undefined, flushedOffset: 0, log: {}, retention: {} } as never
   const source = await connectTables({ master, store, slaveId: 1, backlogBytes: () => 0 })
   const known = tableWith(SUCCESS)
   const { updates } = await source.fetch([tableWith(REQUEST_CODE_NOT_SUPPORTED), known])

@@ -39,7 +39,7 @@ function subscribe({ ask, group }: Subscription, topic: string): Promise<unknown
 }
 
 test('in an added queue, a known group has a loss and starts at the oldest message', async () => {
-  await using running = await PopBroker.start({ store })
+  await using running = await PopBroker.start({ store, keepUnconsumedMessages: false })
   const known = await running.subscribe()
   const { topic } = known
   await commit(known, 0)

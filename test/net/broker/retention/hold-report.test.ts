@@ -11,7 +11,7 @@ test('a hold that should be brief is shown once it lasts, with a way out', async
   const layout = { work: folder.path } as ThreadedStore['layout']
   const report = new HoldReport({ store: { holds, layout }, logger: silentLogger })
   const rowsAt = (nowMs: number, endOffset: number) => {
-    holds.find({ startOffset: 0, endOffset }, 'only')
+    holds.find({ startOffset: 0, endOffset }, 'only', 'expired')
     report.everySecond(nowMs)
     return report.runtimeRows()
   }

@@ -1,8 +1,45 @@
 /** Steps that the tests of retention share. */
+import { expect } from 'vitest'
 import { decodeBody } from '../../../../net/protocol/json-shape.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { ConsumeStats, type OffsetWrapper } from '../../../../net/protocol/topic-stats.ts'
-import { numbered, type Subscription } from '../pop/pop-broker.ts'
+import type { ThreadedStore } from '../../../../workers/store/threaded-store.ts'
+import { until } from '../../../helpers/until.ts'
+import { type Ask, numbered, type PopBroker, type Subscription } from '../pop/pop-broker.ts'
+
+export const HOUR_MS = 3_600_000
+const ALL_HOURS = Array.from({ length: 24 }, (_, hour) => hour).join(';')
+export const STORE = {
+  fileReservedMs: 4 * HOUR_MS,
+  deleteWhen: ALL_HOURS,
+  deleteSegmentIntervalMs: 10,
+  cleanResourceIntervalMs: 50,
+}
+export const NO_SPACE = `diskFreeBytesMin=${2 ** 40}`
+
+export async function set(ask: Ask, setting: string): Promise<void> {
+  const { code, remark } = await ask(RequestCode.UPDATE_BROKER_CONFIG, {}, Buffer.from(setting))
+  expect({ code, remark }).toEqual({ code: 0 })
+}
+
+/** A segment is deleted by age only after its queues were flushed, as a stop does. */
+export async function restart(running: PopBroker): Promise<void> {
+  await running.broker.close()
+  await running.open()
+}
+
+/** A topic with two full segments and three more messages. */
+export async function filled(running: PopBroker): Promise<Subscription> {
+  const reader = await running.subscribe()
+  await reader.send(large(23))
+  await restart(running)
+  return reader
+}
+
+export const storeOf = ({ store }: PopBroker['broker']) => store as ThreadedStore
+
+export const whenMinOffset = (reader: Subscription, offset: number) =>
+  until(async () => (await minOffsetOf(reader)) === offset)
 
 /** Ten of these messages fill a segment. */
 export const large = (count: number): string[] => numbered(count, 'x'.repeat(100_000))

@@ -57,7 +57,7 @@ describe.each(Object.entries(BACKLOGS))('%s', (_, leaveBacklog) => {
   })
 
   test('are otherwise counted as lost', async () => {
-    await using running = await PopBroker.start({ store })
+    await using running = await PopBroker.start({ store, keepUnconsumedMessages: false })
     const reader = await leaveBacklog(running)
     await expire(running)
     await until(() => running.broker.store.minQueueOffset(reader.topic, 1) === 20)

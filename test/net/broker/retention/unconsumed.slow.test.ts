@@ -11,41 +11,15 @@ import { formatInspection } from '../../../../net/cli/inspect/format-inspection.
 import { inspectStore } from '../../../../net/cli/inspect/inspect-store.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { BrokerGroup } from '../../../helpers/broker-group.ts'
-import { pullFields } from '../../../helpers/running-standalone.ts'
+import { pullFields, sendFields } from '../../../helpers/running-standalone.ts'
 import { until } from '../../../helpers/until.ts'
-import { type Ask, PopBroker, Subscription } from '../pop/pop-broker.ts'
-import { commit, large, lossOf, minOffsetOf, queueLossOf } from './losses.ts'
+import { PopBroker, Subscription } from '../pop/pop-broker.ts'
+import { commit, filled, HOUR_MS, large, lossOf, minOffsetOf, NO_SPACE, queueLossOf, STORE, set, whenMinOffset } from './losses.ts'
 
-const HOUR_MS = 3_600_000
-const ALL_HOURS = Array.from({ length: 24 }, (_, hour) => hour).join(';')
-const STORE = {
-  fileReservedMs: 4 * HOUR_MS,
-  deleteWhen: ALL_HOURS,
-  deleteSegmentIntervalMs: 10,
-  cleanResourceIntervalMs: 50,
-}
-const NO_SPACE = `diskFreeBytesMin=${2 ** 40}`
-
-async function set(ask: Ask, setting: string): Promise<void> {
-  const { code, remark } = await ask(RequestCode.UPDATE_BROKER_CONFIG, {}, Buffer.from(setting))
-  expect({ code, remark }).toEqual({ code: 0 })
-}
-
-/** A topic with two full segments and three more messages. */
-async function filled(running: PopBroker): Promise<Subscription> {
-  const reader = await running.subscribe()
-  await reader.send(large(23))
-  // A segment is deleted by age only after its queues were flushed.
-  await running.broker.close()
-  await running.open()
-  return reader
-}
-
-const whenMinOffset = (reader: Subscription, offset: number) =>
-  until(async () => (await minOffsetOf(reader)) === offset)
+const DELETING = { keepUnconsumedMessages: false }
 
 test('each group is warned, and then told what it has lost', async () => {
-  await using running = await PopBroker.start({ store: { ...STORE, cleanFileForcibly: false } })
+  await using running = await PopBroker.start({ ...DELETING, store: { ...STORE, cleanFileForcibly: false } })
   const stopped = await filled(running)
   const { topic } = stopped
   const [done, popping, own] = [0, 1, 2].map(() => new Subscription(running.ask, topic))
@@ -86,7 +60,7 @@ test('each group is warned, and then told what it has lost', async () => {
 })
 
 test('counts survive a restart, even unsaved, and end with their group or topic', async () => {
-  await using running = await PopBroker.start({ store: STORE })
+  await using running = await PopBroker.start({ ...DELETING, store: STORE })
   const reader = await filled(running)
   const other = new Subscription(running.ask, reader.topic)
   await commit(reader, 3)
@@ -118,7 +92,7 @@ test('counts survive a restart, even unsaved, and end with their group or topic'
 })
 
 test('a failover neither loses nor doubles a count', async () => {
-  await using group = await BrokerGroup.start(['minInSyncReplicas=1'], { names: ['one', 'two'] })
+  await using group = await BrokerGroup.start(['minInSyncReplicas=1', 'keepUnconsumedMessages=false'], { names: ['one', 'two'] })
   const reader = new Subscription((...request) => group.ask(group.master, ...request))
   const onSlave = new Subscription(
     (...request) => group.ask(group.slaves[0]!, ...request),
@@ -177,7 +151,7 @@ test('keepUnconsumedMessages keeps an open transaction and commits it on a full 
   const other = await filled(running)
   await set(running.ask, NO_SPACE)
   const { log } = running.broker.store
-  await expect.poll(() => log.obstacle?.message).toContain('open transactions hold')
+  await expect.poll(() => log.obstacle?.message).toMatch(/open transactions hold.*agena transaction/)
   using checks = vi.spyOn(TransactionChecker.prototype, 'ask')
   running.nowMs += 5 * HOUR_MS
   await until(() => checks.mock.calls.length >= 2)
@@ -206,6 +180,25 @@ test('on a full disk, a failed message of the held segment is stored again', asy
   running.nowMs += HOUR_MS
   expect(await reader.take(1)).toMatchObject([{ body: failed!.body }])
   await whenMinOffset(reader, 20)
+})
+
+test('on a full disk, an orderly group gives up a message of the held segment', async () => {
+  await using running = await PopBroker.start({ store: STORE })
+  const reader = await filled(running)
+  const { group, topic } = reader
+  await commit(reader, 3)
+  await set(running.ask, NO_SPACE)
+  const { store } = running.broker
+  await expect.poll(() => store.log.obstacle?.message).toContain(`group ${group}`)
+  const send = async (j: number) => {
+    const fields = sendFields(`%RETRY%${group}`, { e: 0, j })
+    return (await running.ask(RequestCode.SEND_MESSAGE_V2, fields, Buffer.from('failed'))).code
+  }
+  expect(await send(17), 'it may be a later one').toBe(14)
+  const mqSet = [{ topic, brokerName: 'any', queueId: 0 }]
+  await reader.demand(RequestCode.LOCK_BATCH_MQ, {}, { consumerGroup: group, clientId: 'c', mqSet })
+  expect([await send(0), await send(17)], 'only for a failed one').toEqual([14, 0])
+  expect(store.maxQueueOffset(`%DLQ%${group}`, 0)).toBe(1)
 })
 
 test('keepUnconsumedMessages rejects sends, names the groups, and has three ways out', async () => {

@@ -117,12 +117,13 @@ async function campaign(megabytes: number, laterMs: (number: number) => number) 
 
 describe.skipIf(disk === undefined)('a disk that scheduled messages have filled', () => {
   test.each([
-    ['in the order of the log', (number: number) => number],
-    ['in no order', (number: number) => (number * 769) % 2000],
+    ['in the order of the log', 32, (number: number) => number],
+    ['in no order', 32, (number: number) => (number * 769) % 2000],
+    ['on a disk of eight segments', 8, (number: number) => (number * 769) % 2000],
   ])(
     'drains when they are due %s',
-    async (_, laterMs) => {
-      await using full = await campaign(32, laterMs)
+    async (_, megabytes, laterMs) => {
+      await using full = await campaign(megabytes, laterMs)
       await approach(full.clock, full.dueMs)
       // The timer saves its progress once a second, and a segment waits for that.
       const consumeLater = () => full.clock.skip(1000).then(full.consume)
@@ -135,6 +136,7 @@ describe.skipIf(disk === undefined)('a disk that scheduled messages have filled'
 
   test('and that has no room above the limit asks for space, and loses nothing', async () => {
     await using full = await campaign(8, (number) => number)
+    full.mounted.resize(0)
     await approach(full.clock, full.dueMs)
     const reason = () => full.store.log.obstacle?.message
     await expect.poll(reason, LONG).toContain('no room to deliver or move them: add disk space')
