@@ -4,6 +4,8 @@ import { LIGHT_JOURNAL_TOPIC } from '../../engine/format/light-names.ts'
 export const AUTO_CREATE_TOPIC = 'TBW102'
 export const SCHEDULE_TOPIC = 'SCHEDULE_TOPIC_XXXX'
 export const BENCHMARK_TOPIC = 'BenchmarkTest'
+/** The topics of `agena bench` begin with it. */
+export const BENCH_TOPIC_PREFIX = 'AgenaBench'
 export const SELF_TEST_TOPIC = 'SELF_TEST_TOPIC'
 export const OFFSET_MOVED_TOPIC = 'OFFSET_MOVED_EVENT'
 export const TRANSACTION_HALF_TOPIC = 'RMQ_SYS_TRANS_HALF_TOPIC'

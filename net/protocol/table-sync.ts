@@ -29,12 +29,12 @@ export interface KnownTable {
   readonly changedKeys: string[]
 }
 
-/** The disk of a slave that is nearly full. */
+/** The disk of a slave. */
 export interface SlaveRoom {
   /** Why it does not copy sends; undefined while it does. */
   readonly shortage: string | undefined
-  /** Its log can grow up to this physical offset. */
-  readonly endOffset: number
+  /** Its log can grow up to this physical offset, if it keeps room for the release of holds. */
+  readonly endOffset: number | undefined
   /** Its oldest segment, if it keeps that only for the consumers of its master. */
   readonly wanted: { readonly endOffset: number; readonly isExpired: boolean } | undefined
 }
@@ -71,7 +71,7 @@ export const TableSyncRequest = object<TableSyncRequest>({
   room: optional(
     object<SlaveRoom>({
       shortage: optional(text),
-      endOffset: int64,
+      endOffset: optional(int64),
       wanted: optional(object({ endOffset: int64, isExpired: boolean })),
     }),
   ),

@@ -19,13 +19,6 @@ export interface LogRoomParts {
   readonly onRoomChange: () => void
 }
 
-/** The slaves that sends would wait for in vain. */
-export interface FullSlaves {
-  readonly reason: string
-  /** The end of their room, as a physical offset. */
-  readonly endOffset: number
-}
-
 export class LogRoom {
   /** The log can grow up to this physical offset, as of the last check. */
   endOffset = 0
@@ -39,20 +32,24 @@ export class LogRoom {
     this.#parts = parts
   }
 
-  /** @param hold of a segment that is due */
+  /**
+   * @param hold of a segment that is due
+   * @param slavesShortage why sends would wait for slaves in vain
+   */
   update(
     disk: { readonly leftBytes: number; readonly shortage: StoreError | undefined },
     hold: Hold | undefined,
-    slaves: FullSlaves | undefined,
+    slavesShortage: string | undefined,
   ): void {
     const { holds, log } = this.#parts.store
     if (hold === undefined || !holds.wantsRoom) this.#keptSegments = 0
     else if (hold.reason !== undefined) this.#keptSegments = roomSegmentsOf(hold)
     const isLast = disk.leftBytes < this.#keptSegments * log.segments.segmentBytes
     const own = disk.shortage ?? (isLast ? lastRoomError(disk.leftBytes) : undefined)
-    const ofSlaves = slaves && new StoreError('STORE_SPACE_SHORT', slaves.reason)
-    this.endOffset = Math.min(log.writtenOffset + disk.leftBytes, slaves?.endOffset ?? Infinity)
-    this.#report(own === undefined ? ofSlaves : this.explain(own))
+    this.endOffset = log.writtenOffset + disk.leftBytes
+    if (own !== undefined) this.#report(this.explain(own))
+    else if (slavesShortage === undefined) this.#report(undefined)
+    else this.#report(new StoreError('STORE_SPACE_SHORT', slavesShortage))
   }
 
   /** Adds to a shortage of space why retention does not end it. */

@@ -40,7 +40,7 @@ import {
   ROOM_SEGMENTS_MAX,
   type SegmentCopy,
 } from './holds.ts'
-import { type FullSlaves, LogRoom } from './log-room.ts'
+import { LogRoom } from './log-room.ts'
 
 /** Time between two checks while the disk is getting full. */
 const TIGHT_CHECK_MS = 1_000
@@ -106,7 +106,10 @@ export interface WantedSegment {
 /** What the disks of its slaves ask of a master. */
 export interface SlaveNeeds {
   readonly wanted: WantedSegment | undefined
-  readonly full: FullSlaves | undefined
+  /** Why sends would wait for slaves in vain. */
+  readonly shortage: string | undefined
+  /** Beyond this physical offset, too few slaves have room for the log. */
+  readonly endOffset: number
 }
 
 /** The deletion of the oldest segment, if no hold objects. */
@@ -133,7 +136,7 @@ export class RetentionLoop {
   wanted: WantedSegment | undefined
   readonly #parts: RetentionParts
   readonly #room: LogRoom
-  #slaves: SlaveNeeds = { wanted: undefined, full: undefined }
+  #slaves: SlaveNeeds = { wanted: undefined, shortage: undefined, endOffset: Infinity }
   /** The end of the segment that slaves want, once nothing holds it. */
   #grantedOffset = 0
   #expiring: Expiring | undefined
@@ -165,6 +168,23 @@ export class RetentionLoop {
     return this.#room.endOffset
   }
 
+  /**
+   * @internal {@link roomEndOffset}, if this store keeps room there for the release of holds. A disk
+   * of very few segments cannot.
+   */
+  get keptEndOffset(): number | undefined {
+    const { config, holds, log } = this.#parts.store
+    const { segmentBytes, startOffset } = log.segments
+    const isLarge = this.#room.endOffset - startOffset >= 2 * ROOM_SEGMENTS_MAX * segmentBytes
+    const isKept = config.expire && config.cleanFileForcibly && holds.wantsRoom
+    return isKept && isLarge ? this.#room.endOffset : undefined
+  }
+
+  /** @internal See {@link SlaveNeeds.endOffset}. */
+  get slavesEndOffset(): number {
+    return this.#slaves.endOffset
+  }
+
   /** @internal Slaves need nothing before this physical offset for this store's consumers. */
   get releasedOffset(): number {
     return Math.max(this.#grantedOffset, this.#parts.store.log.segments.startOffset)
@@ -172,11 +192,14 @@ export class RetentionLoop {
 
   /** @internal */
   serveSlaves(needs: SlaveNeeds): void {
-    const { full, wanted } = this.#slaves
+    const { endOffset, shortage, wanted } = this.#slaves
+    const { appendedOffset, segments } = this.#parts.store.log
     const isSame = needs.wanted?.endOffset === wanted?.endOffset
     this.#slaves = needs
     if (!isSame) this.#grantedOffset = 0
-    if (!isSame || (needs.full === undefined) !== (full === undefined)) this.#checkIn(0)
+    if (!isSame || (needs.shortage === undefined) !== (shortage === undefined)) this.#checkIn(0)
+    const wasNear = endOffset - appendedOffset < ROOM_SEGMENTS_MAX * segments.segmentBytes
+    if (wasNear && (needs.endOffset > endOffset || !isSame)) this.#parts.onRoomChange()
   }
 
   /** Starts the checks, and trims what an earlier process left. */
@@ -263,7 +286,7 @@ export class RetentionLoop {
     const due = this.#dueOf(facts, decision)
     const hold = due ? this.#holdOf(due, decision) : this.#lookAhead(decision)
     const disk = { leftBytes: roomBytes(config, facts), shortage: decision.shortage }
-    this.#room.update(disk, due && hold, this.#slaves.full)
+    this.#room.update(disk, due && hold, this.#slaves.shortage)
     this.#endTrims()
 
     let isWaiting = hold !== undefined && hold.reason === undefined
@@ -323,18 +346,19 @@ export class RetentionLoop {
    * @returns the hold that slaves wait for
    */
   #lookAhead({ isExpired, isTight }: RetentionDecision): Hold | undefined {
-    const { config, holds, log, tier } = this.#parts.store
+    const { config, holds, log, reputOffset, tier } = this.#parts.store
     const { count, segmentBytes, startOffset } = log.segments
     const { wanted } = this.#slaves
     this.wanted = undefined
     if (wanted !== undefined && wanted.endOffset > this.releasedOffset) {
       return this.#askForSlaves(wanted)
     }
-    const oldest = (some: number) => ({ startOffset, endOffset: startOffset + some * segmentBytes })
-    const mayBeDue = config.expire && tier === undefined && count > 1 && !this.#expiring
-    if (mayBeDue && isExpired) holds.foresee(oldest(1), 'expired')
-    else if (mayBeDue && isTight && config.cleanFileForcibly) {
-      holds.foresee(oldest(Math.ceil(FORESEEN_SHARE * (count - 1))), 'early')
+    const nextCount = isExpired ? 1 : Math.ceil(FORESEEN_SHARE * (count - 1))
+    const range = { startOffset, endOffset: startOffset + nextCount * segmentBytes }
+    const isNear = config.expire && (isExpired || (isTight && config.cleanFileForcibly))
+    const isBuilt = count > 1 && range.endOffset <= reputOffset
+    if (isNear && isBuilt && tier === undefined && this.#expiring === undefined) {
+      holds.foresee(range, isExpired ? 'expired' : 'early')
     } else holds.local = undefined
     return undefined
   }
@@ -367,8 +391,8 @@ export class RetentionLoop {
     // A trim may have begun after this check was requested.
     if (facts.isTrimmed === true && this.#expiring === undefined) return TRIM_CHECK_MS
     if (isWaiting) return WAITING_CHECK_MS
-    const { full, wanted } = this.#slaves
-    const isPressed = isTight || full !== undefined || wanted !== undefined
+    const { shortage, wanted } = this.#slaves
+    const isPressed = isTight || shortage !== undefined || wanted !== undefined
     return isPressed ? TIGHT_CHECK_MS : this.#parts.store.config.cleanResourceIntervalMs
   }
 

@@ -173,9 +173,16 @@ export class LogCopier {
     return this.#copy(bytes, tail, messageCountOf(bytes, view))
   }
 
+  /** The minimum of free space stays. */
+  get #mayUseRoom(): boolean {
+    if (!this.#isUrgent) return false
+    const { log, retention } = this.#store
+    return log.appendedOffset + this.#view.totalBytes < retention.roomEndOffset
+  }
+
   #copy(bytes: Buffer, tail: QueueTail | undefined, count: number): boolean {
     const { log } = this.#store
-    if (!this.#isUrgent) return this.#isAppended(log.copyRecord(bytes, this.#view, tail, count))
+    if (!this.#mayUseRoom) return this.#isAppended(log.copyRecord(bytes, this.#view, tail, count))
     const copy = () => log.copyRecord(bytes, this.#view, tail, count)
     return this.#isAppended(log.despiteShortage(copy))
   }
@@ -186,7 +193,7 @@ export class LogCopier {
     const isAtEnd = (offset + this.#view.totalBytes) % segments.segmentBytes === 0
     if (!isAtEnd) throw corrupt(offset, OTHER_SIZE)
     const copy = () => log.copyBlank()
-    return this.#isAppended(this.#isUrgent ? log.despiteShortage(copy) : copy())
+    return this.#isAppended(this.#mayUseRoom ? log.despiteShortage(copy) : copy())
   }
 
   #isAppended(outcome: AppendOutcome): boolean {

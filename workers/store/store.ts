@@ -208,6 +208,8 @@ interface Retention {
   readonly retention: {
     /** The log can grow up to this physical offset before the disk has only its minimum left. */
     readonly roomEndOffset: number
+    /** The same on the slaves that messages wait for; infinite without any. */
+    readonly slavesEndOffset: number
     /** The size of the log's disk; 0 before the first check. */
     readonly diskBytes: number
     checkSoon(): void

@@ -18,6 +18,8 @@ export async function startAgena(options: SideOptions, ownSettings: object = {})
   const metricsPort = options.hasMetrics === true ? await freePort() : undefined
   const all = {
     ...brokerSettings(options),
+    // Most rows have no consumer, and may write more than a small disk holds.
+    keepUnconsumedMessages: false,
     ...ownSettings,
     ...protection?.settings,
     ...(networkThreads !== undefined && { networkThreads }),
@@ -37,6 +39,7 @@ export async function startAgena(options: SideOptions, ownSettings: object = {})
   const readyMs = performance.now() - startMs
   const slave = ['broker', '--slave-of', broker.fact('broker'), '--data', join(scratch, 'slave')]
   const ofSlave = {
+    keepUnconsumedMessages: false,
     ...protection?.settings,
     flushDiskType: brokerSettings(options)['flushDiskType']!,
   }

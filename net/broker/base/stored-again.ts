@@ -76,18 +76,20 @@ export function despiteShortage({ log, light }: Appender): Appender {
  *                                  ^limit for sends
  *
  * The messages of the held segment may take all that is left, since its deletion returns the space.
- * The others leave them enough, and then wait.
+ * The others leave them enough, and then wait. That holds for the disks of slaves too.
  */
 export function appenderFor(
   store: Appender & Pick<Store, 'holds' | 'retention'>,
   releasedOffset: number,
 ): Appender {
   const { holds, log, retention } = store
-  if (log.obstacle === undefined) return store
   const isHeld = releasedOffset < (holds.local?.endOffset ?? 0)
-  const leftBytes = retention.roomEndOffset - log.appendedOffset
-  const isSpare = leftBytes > KEPT_SEGMENTS * log.segments.segmentBytes
-  return isHeld || isSpare ? despiteShortage(store) : store
+  const keptOffset = log.appendedOffset + KEPT_SEGMENTS * log.segments.segmentBytes
+  if (!isHeld && retention.slavesEndOffset <= keptOffset) {
+    return { log, light: store.light, append: () => AppendOutcome.DISK_FULL }
+  }
+  if (log.obstacle === undefined) return store
+  return isHeld || retention.roomEndOffset > keptOffset ? despiteShortage(store) : store
 }
 
 /** Appends a message that was accepted before, even if `maxMessageSize` was lowered since. */

@@ -101,8 +101,7 @@ export class CountedCopies implements CopyRule {
   }
 
   needsOneOf(slaveIds: readonly number[], copies: Copies): boolean {
-    const neededCount = this.#neededCount(copies)
-    return neededCount > 0 && copies.feeds.size - slaveIds.length < neededCount
+    return this.#leastCount > 0 && copies.feeds.size - slaveIds.length < this.#leastCount
   }
 
   protocol(): FeedProtocol {

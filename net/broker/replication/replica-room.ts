@@ -4,6 +4,7 @@
  *
  *     slave ─▶ master    its oldest segment, if that is held      ─▶ the master asks its own holders
  *                        its shortage                             ─▶ sends stop if they need it
+ *                        the end of its room                      ─▶ deliveries stop short of it
  *     master ─▶ slave    the offset before which nothing is held  ─▶ the slave deletes up to there
  *                        whether sends have stopped               ─▶ it copies beyond its limit
  */
@@ -13,12 +14,10 @@ import type { Copies, CopyRule } from './copy-rule.ts'
 
 type RoomStore = Pick<ThreadedStore, 'log' | 'retention'>
 
-/** Undefined while the slave's disk has room. */
-export function slaveRoomOf({ log, retention }: RoomStore): SlaveRoom | undefined {
+export function slaveRoomOf({ log, retention }: RoomStore): SlaveRoom {
   const { obstacle } = log
   const shortage = obstacle?.code === 'STORE_SPACE_SHORT' ? obstacle.message : undefined
-  const { roomEndOffset: endOffset, wanted } = retention
-  return (shortage ?? wanted) === undefined ? undefined : { shortage, endOffset, wanted }
+  return { shortage, endOffset: retention.keptEndOffset, wanted: retention.wanted }
 }
 
 export function masterRoomOf({ log, retention }: RoomStore): MasterRoom {
@@ -33,13 +32,20 @@ export function serveSlaves({ retention }: RoomStore, copies: Copies, rule: Copy
   const [wanted] = rooms
     .flatMap((room) => room.wanted ?? [])
     .sort((left, right) => left.endOffset - right.endOffset)
+  const areNeeded = (some: typeof rooms) =>
+    some.length > 0 &&
+    rule.needsOneOf(
+      some.map(({ id }) => id),
+      copies,
+    )
   const short = rooms.filter(({ shortage }) => shortage !== undefined)
-  const ids = short.map(({ id }) => id)
-  const [first] = short
-  if (first === undefined || !rule.needsOneOf(ids, copies)) {
-    return retention.serveSlaves({ wanted, full: undefined })
-  }
-  const reason = `messages cannot be replicated to slave ${first.id}, which has ${first.shortage}`
-  const endOffset = Math.min(...short.map((room) => room.endOffset))
-  retention.serveSlaves({ wanted, full: { reason, endOffset } })
+  const shortage = areNeeded(short)
+    ? `messages cannot be replicated to slave ${short[0]!.id}, which has ${short[0]!.shortage}`
+    : undefined
+  // The group goes on without the smallest disks, as long as enough others remain.
+  const bySize = rooms
+    .filter(({ endOffset }) => endOffset !== undefined)
+    .sort((left, right) => left.endOffset! - right.endOffset!)
+  const last = bySize.find((_, at) => areNeeded(bySize.slice(0, at + 1)))
+  retention.serveSlaves({ wanted, shortage, endOffset: last?.endOffset ?? Infinity })
 }

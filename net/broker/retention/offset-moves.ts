@@ -20,7 +20,9 @@ import type { GroupQueue } from './lost-messages.ts'
 
 /** Moves wait in memory for this share of the retention time, and at most a minute. */
 const PENDING_SHARE = 0.01
-const PENDING_COUNT_MAX = 10_000
+const PENDING_COUNT_MAX = 50_000
+/** Keys that are recorded without a pause: a few milliseconds. */
+const SLICE_COUNT = 1_000
 
 interface Move {
   readonly offset: number
@@ -41,7 +43,9 @@ export class OffsetMoves extends SavedMap<Map<number, Move>> implements Replicat
   readonly #parts: OffsetMovesParts
   /** The time of the last change, for the keys that have changed since they were recorded. */
   readonly #pending = new Map<string, number>()
-  #recordedMs = 0
+  /** How many of them are due. */
+  #dueCount = 0
+  #sweptMs = 0
   #reviewedMs = 0
 
   /** @throws {ConfigFileError} `BROKER_TABLE_UNREADABLE` */
@@ -55,7 +59,9 @@ export class OffsetMoves extends SavedMap<Map<number, Move>> implements Replicat
   /** This broker is the master, and records the moves from now on. */
   lead(): void {
     const { offsets, store } = this.#parts
-    offsets.journal.onKey((key) => this.#pending.set(key, store.log.clock()))
+    offsets.journal.onKey((key) => {
+      if (this.#pending.set(key, store.log.clock()).size > PENDING_COUNT_MAX) this.record(SLICE_COUNT)
+    })
   }
 
   /** Call it every second on a master. */
@@ -68,14 +74,18 @@ export class OffsetMoves extends SavedMap<Map<number, Move>> implements Replicat
       this.#reviewedMs = nowMs
     }
     const gapMs = Math.min(PENDING_SHARE * config.fileReservedMs, MINUTE_MS)
-    const isDue = Math.abs(nowMs - this.#recordedMs) >= gapMs
-    if (isDue || this.#pending.size >= PENDING_COUNT_MAX) this.record(PENDING_COUNT_MAX)
+    if (this.#dueCount === 0 && Math.abs(nowMs - this.#sweptMs) >= gapMs) {
+      this.#dueCount = this.#pending.size
+      this.#sweptMs = nowMs
+    }
+    const count = Math.min(this.#dueCount, SLICE_COUNT)
+    this.#dueCount -= count
+    this.record(count)
   }
 
   /** Enters the moves that wait in memory, or this many of them. */
   record(countMax = Number.POSITIVE_INFINITY): void {
     for (const key of this.#pending.keys().take(countMax)) this.#record(key)
-    if (this.#pending.size === 0) this.#recordedMs = this.#parts.store.log.clock()
   }
 
   /** The time of the last move; 0 if no message that the group lacks is older than that. */

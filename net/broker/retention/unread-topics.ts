@@ -10,10 +10,10 @@ import { PropertyName } from '../../../engine/format/message-const.ts'
 import { messagesIn } from '../../../engine/format/stored-message.ts'
 import type { Holder, Question, SegmentRange, Store } from '../../../workers/store/store.ts'
 import { int64, numberMap } from '../../protocol/json-shape.ts'
-import { DEAD_LETTER_PREFIX, RETRY_PREFIX, TOOLS_GROUP } from '../../protocol/system-topics.ts'
+import { BENCH_TOPIC_PREFIX, DEAD_LETTER_PREFIX, RETRY_PREFIX, TOOLS_GROUP } from '../../protocol/system-topics.ts'
 import { objectFormat, SavedMap } from '../base/saved-map.ts'
 import type { ReplicatedTable } from '../base/table.ts'
-import { topicAndGroup } from '../offsets/consumer-offsets.ts'
+import { type ConsumerOffsets, topicAndGroup } from '../offsets/consumer-offsets.ts'
 import type { GroupTopics } from '../offsets/group-topics.ts'
 import { boundTopicOf } from '../subscriptions/group-attributes.ts'
 import type { SubscriptionGroups } from '../subscriptions/subscription-groups.ts'
@@ -23,6 +23,8 @@ import { isLiteTopic } from '../topics/topic-attributes.ts'
 import type { TopicConfigs } from '../topics/topic-configs.ts'
 import type { HoldRules } from './hold-rules.ts'
 
+/** Retries and dead letters have holds of their own, and a benchmark's messages need none. */
+const OWN_PREFIXES = [RETRY_PREFIX, DEAD_LETTER_PREFIX, BENCH_TOPIC_PREFIX]
 const WAYS_OUT =
   'consume them, shorten the reserve.time of the topic (agena admin updateTopic), or delete it ' +
   '(agena admin deleteTopic)'
@@ -32,6 +34,7 @@ export interface UnreadTopicsParts {
   readonly topics: TopicConfigs
   readonly groups: SubscriptionGroups
   readonly groupTopics: GroupTopics
+  readonly offsets: ConsumerOffsets
   readonly rules: HoldRules
   readonly logger: Logger
 }
@@ -70,7 +73,7 @@ export class UnreadTopics extends SavedMap<Map<number, number>> implements Repli
 
   /** This broker is the master, and records the reads from now on. */
   lead(): void {
-    const { groupTopics, store, topics } = this.#parts
+    const { groups, groupTopics, store, topics } = this.#parts
     this.#isMaster = true
     for (const [topic, offsets] of this.byKey) {
       // The log was cut or replaced.
@@ -78,12 +81,19 @@ export class UnreadTopics extends SavedMap<Map<number, number>> implements Repli
       if (topics.find(topic) === undefined || isAhead()) this.forget(topic)
     }
     groupTopics.journal.onKey((key) => {
-      if (groupTopics.startOf(key, 0) !== undefined) return
-      const [topic] = topicAndGroup(key)
-      for (const queueId of queueIdsOf(store, topics.find(topic))) {
-        this.#raise(topic, queueId, store.maxQueueOffset(topic, queueId))
-      }
+      if (groupTopics.startOf(key, 0) === undefined) this.#giveUp(topicAndGroup(key)[0])
     })
+    const parents = new Map<string, string>()
+    const noteParents = (names: Iterable<string>): void => {
+      for (const name of names) {
+        const [before, parent] = [parents.get(name), boundTopicOf(groups.get(name))]
+        if (before !== undefined && before !== parent) this.#giveUp(before)
+        if (parent === undefined) parents.delete(name)
+        else parents.set(name, parent)
+      }
+    }
+    noteParents([...groups.values()].map(({ groupName }) => groupName))
+    groups.onChange(noteParents)
   }
 
   /** A consumer without offsets has pulled up to an offset. Tools that browse do not count. */
@@ -100,10 +110,11 @@ export class UnreadTopics extends SavedMap<Map<number, number>> implements Repli
     const search = this.#search
     if (!this.#parts.rules.keeps('unread topic', occasion)) return false
     if (search === 'running') return true
-    if (search?.version === this.#version) {
-      const { clearOffset, failure, oldest } = search
+    if (search !== undefined) {
+      const { clearOffset, failure, oldest, version } = search
       if (endOffset <= clearOffset) return false
-      if (oldest !== undefined && this.#firstUnread(oldest) <= oldest.queueOffset) {
+      const isCurrent = version === this.#version
+      if (isCurrent && oldest !== undefined && this.#firstUnread(oldest) <= oldest.queueOffset) {
         const whose = `topic ${oldest.topic}, which has no consumer group,`
         return `unread messages of ${whose} hold the oldest segment: ${WAYS_OUT}`
       }
@@ -114,10 +125,18 @@ export class UnreadTopics extends SavedMap<Map<number, number>> implements Repli
     return true
   }
 
-  /** Changes whenever a topic may have gained or lost its groups. */
+  /** Changes whenever a topic may have gained a group, or have been deleted. */
   get #version(): string {
     const { groups, groupTopics, topics } = this.#parts
     return `${topics.dataVersion.counter} ${groups.journal.version} ${groupTopics.journal.version}`
+  }
+
+  /** A group has stopped reading the topic. */
+  #giveUp(topic: string): void {
+    const { store, topics } = this.#parts
+    for (const queueId of queueIdsOf(store, topics.find(topic))) {
+      this.#raise(topic, queueId, store.maxQueueOffset(topic, queueId))
+    }
   }
 
   #raise(topic: string, queueId: number, offset: number): void {
@@ -153,7 +172,7 @@ export class UnreadTopics extends SavedMap<Map<number, number>> implements Repli
   }
 
   #topicsWithoutGroup(): Topic[] {
-    const { groups, groupTopics, store, topics } = this.#parts
+    const { groups, groupTopics, offsets, store, topics } = this.#parts
     const read = new Set<string | undefined>()
     for (const key of groupTopics.pairs()) {
       const [topic, group] = topicAndGroup(key)
@@ -161,8 +180,12 @@ export class UnreadTopics extends SavedMap<Map<number, number>> implements Repli
     }
     if (store.light !== undefined) for (const group of groups.values()) read.add(boundTopicOf(group))
     const isOwn = (name: string) =>
-      topics.isSystem(name) || name.startsWith(RETRY_PREFIX) || name.startsWith(DEAD_LETTER_PREFIX)
-    return [...topics.values()].filter(({ name }) => !read.has(name) && !isOwn(name))
+      topics.isSystem(name) || OWN_PREFIXES.some((prefix) => name.startsWith(prefix))
+    const hasLiteReaders = ({ config, name }: Topic) =>
+      store.light !== undefined && isLiteTopic(config) && offsets.light.groupsUnder(name).length > 0
+    return [...topics.values()].filter(
+      (topic) => !read.has(topic.name) && !isOwn(topic.name) && !hasLiteReaders(topic),
+    )
   }
 
   async #oldestIn({ config, name: topic }: Topic, queueId: number): Promise<Unread | undefined> {

@@ -24,7 +24,7 @@ export interface TemporaryBrokerOptions {
 
 const ENDING_MS = 200
 const FREE_PORTS = ['--namesrv-port=0', '--broker-port=0', '--console-port=0']
-/** On a full disk, it would delete messages before the consumers have them. */
+/** On a full disk, it would delete the messages that a run reads again. */
 const KEEP_MESSAGES = 'cleanFileForciblyEnable=false'
 /** The part `sync` measures the other mode on a broker of its own. */
 const ASYNC_FLUSH = 'flushDiskType=ASYNC_FLUSH'

@@ -1,3 +1,4 @@
+import { BENCH_TOPIC_PREFIX } from '../../../protocol/system-topics.ts'
 import { readFileSync, statSync } from 'node:fs'
 import { I64_BYTES, MIB } from '../../../../engine/base/units.ts'
 import type { MessageOptions, TopicOptions } from '../bench-options.ts'
@@ -7,7 +8,6 @@ import type { Broker } from '../load-target.ts'
 import { TopicNames } from '../topic-names.ts'
 import { type MixShape, topicSuffixesOf } from './message-mix.ts'
 
-const DEFAULT_TOPIC = 'AgenaBench'
 /** Each prepared request has a copy of the payload. Java's clients send no longer frame either. */
 export const PAYLOAD_BYTES_MAX = 16 * MIB
 
@@ -46,7 +46,7 @@ export function assertFits(
 /** The topics that the options name, or else those of the mix. */
 export function topicsOf({ topic, topics, mix }: TopicOptions): TopicNames {
   const isNamed = topic !== undefined || topics !== undefined
-  return new TopicNames(topic ?? DEFAULT_TOPIC, isNamed ? topics : topicSuffixesOf(mix))
+  return new TopicNames(topic ?? BENCH_TOPIC_PREFIX, isNamed ? topics : topicSuffixesOf(mix))
 }
 
 /** The part of a report that says which messages were sent. */

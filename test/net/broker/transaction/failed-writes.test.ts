@@ -71,7 +71,7 @@ function open() {
     append: (source: RecordSource, end: QueueTail) => log.append(source, end),
     listen: (listener: StoreListener) => listeners.push(listener),
     holds: new Holds(),
-    retention: { roomEndOffset: 0 },
+    retention: { roomEndOffset: 0, slavesEndOffset: Infinity },
   } as unknown as ThreadedStore
   const stats = new TopicSendStats(false)
   const config = { transactionTimeoutMs: 6000, rejectTransactionMessage: false }
