@@ -92,7 +92,9 @@ async function printEach(
   }
   if (count > 0 || isIncomplete()) return
   const which = isNarrowed(options) ? 'such dead letters' : 'dead letters'
-  process.stderr.write(group === undefined ? `no group has ${which}\n` : `${group} has no ${which}\n`)
+  process.stderr.write(
+    group === undefined ? `no group has ${which}\n` : `${group} has no ${which}\n`,
+  )
 }
 
 /** Sends dead letters again and finishes them. Prints the topic and the new id of each. */
@@ -114,7 +116,9 @@ export async function resendDeadLetters(group: string, options: ResendArguments)
       const { message } = letter
       // Earlier releases left a letter for each resend. The id is delivered once.
       const isRepeat = options.id !== undefined && !wanted.take(message)
-      const sent = isRepeat ? undefined : await sender.send(message, group, options.toTopic === true)
+      const sent = isRepeat
+        ? undefined
+        : await sender.send(message, group, options.toTopic === true)
       if (letter.queue.canFinish) finisher.add(letter)
       if (sent === undefined) continue
       sentCount += 1
@@ -175,7 +179,8 @@ async function queuesOf(admin: AdminClient, group: string | undefined): Promise<
     }),
   )
   if (!isIncomplete() && !answers.some(({ isKnown }) => isKnown)) {
-    if (answers.length === 0) throw new ClientError('CLIENT_BROKER_NOT_FOUND', 'no master is running')
+    if (answers.length === 0)
+      throw new ClientError('CLIENT_BROKER_NOT_FOUND', 'no master is running')
     throw new ClientError('CLIENT_OPTION_INVALID', `no broker has a group named ${group}`)
   }
   const queues = answers.flatMap((answer) => answer.queues)

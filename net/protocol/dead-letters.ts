@@ -67,7 +67,8 @@ export function historyOf(letter: StoredLetter): LetterHistory {
   const { properties, queueOffset, reconsumeTimes, storeTimestampMs } = letter
   const numbers = properties.get(MOVE_PROPERTY)?.split(' ').map(Number) ?? []
   const [offset, times, movedFrom = 0, firstOffset = 0, firstMs = 0] = numbers
-  const isCopy = offset === queueOffset && times === reconsumeTimes && numbers.every(Number.isFinite)
+  const isCopy =
+    offset === queueOffset && times === reconsumeTimes && numbers.every(Number.isFinite)
   if (isCopy) return { firstOffset, firstMs, movedFrom }
   return { firstOffset: queueOffset, firstMs: storeTimestampMs, movedFrom: undefined }
 }

@@ -8,7 +8,6 @@
 import { join } from 'node:path'
 import type { Logger } from '../../../engine/base/logger.ts'
 import type { QueueKey, Store } from '../../../workers/store/store.ts'
-import type { LetterHistory } from '../../protocol/dead-letters.ts'
 import { int64, list, object, optional } from '../../protocol/json-shape.ts'
 import {
   addRange,
@@ -27,7 +26,7 @@ import type { Retention } from '../retention/retention.ts'
 import type { TopicConfigs } from '../topics/topic-configs.ts'
 import type { TopicDeletions } from '../topics/topic-deletions.ts'
 
-/** Consecutive copies, which expire together. The times are those of {@link LetterHistory}. */
+/** Consecutive copies, which expire together. The times are those at which the letters failed. */
 export interface CopyRun extends OffsetRange {
   readonly bytes: number
   readonly oldestMs: number

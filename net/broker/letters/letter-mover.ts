@@ -6,12 +6,13 @@
  *
  * A master that finds a move announced reads the end of the queue for its copies.
  */
+
+import type { SerialTasks } from '../../../engine/base/serial-tasks.ts'
+import { MIB } from '../../../engine/base/units.ts'
 import { PropertyName } from '../../../engine/format/message-const.ts'
 import { encodeProperties } from '../../../engine/format/properties-codec.ts'
 import { createRecordView, readRecord } from '../../../engine/format/record-decoder.ts'
 import { messagesIn, type StoredMessage } from '../../../engine/format/stored-message.ts'
-import type { SerialTasks } from '../../../engine/base/serial-tasks.ts'
-import { MIB } from '../../../engine/base/units.ts'
 import type { QueueKey, Store } from '../../../workers/store/store.ts'
 import { formatMove, historyOf, MOVE_PROPERTY } from '../../protocol/dead-letters.ts'
 import type { OffsetRange } from '../../protocol/offset-ranges.ts'

@@ -218,8 +218,8 @@ export interface DescribedBrokerOptions extends Options {
   /** A client loses its lite subscriptions unless it repeats them within this time, in milliseconds.
    *  @default 180000 */
   readonly liteSubscriptionTimeoutMs?: Options['liteSubscriptionTimeoutMs']
-  /** Keeps every segment that has messages which a consumer group has not committed. When the disk fills, sends are rejected instead. A topic's `reserve.time` still applies.
-   *  @default false */
+  /** Whether segments with unconsumed messages stay, so that a full disk rejects sends. With `auto`, a group that has not moved for `fileReservedTime` loses its expired messages when the disk needs the space. A topic's `reserve.time` always applies.
+   *  @default 'auto' */
   readonly keepUnconsumedMessages?: Options['keepUnconsumedMessages']
   /** Whether clients that ask the broker for their queues pull or pop, unless `setConsumeMode` has decided it.
    *  @default 'PULL' */

@@ -10,7 +10,6 @@
  */
 import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import type { MasterRoom, SlaveRoom } from '../../protocol/table-sync.ts'
-import type { Copies, CopyRule } from './copy-rule.ts'
 
 type RoomStore = Pick<ThreadedStore, 'log' | 'retention'>
 
@@ -24,20 +23,22 @@ export function masterRoomOf({ log, retention }: RoomStore): MasterRoom {
   return { releasedOffset: retention.releasedOffset, isShort: log.obstacle !== undefined }
 }
 
-/** Tells the master's retention what the connected slaves have reported. */
-export function serveSlaves({ retention }: RoomStore, copies: Copies, rule: CopyRule): void {
-  const rooms = [...copies.tableReplicas].flatMap(([id, { connection, room }]) =>
+/**
+ * Tells the master's retention what the connected slaves have reported.
+ * @param needsOneOf whether no message can be confirmed without these slaves
+ */
+export function serveSlaves(
+  { retention }: RoomStore,
+  slaves: ReadonlyMap<number, { readonly connection: unknown; readonly room?: SlaveRoom | undefined }>,
+  needsOneOf: (slaveIds: readonly number[]) => boolean,
+): void {
+  const rooms = [...slaves].flatMap(([id, { connection, room }]) =>
     connection === undefined || room === undefined ? [] : [{ id, ...room }],
   )
   const [wanted] = rooms
     .flatMap((room) => room.wanted ?? [])
     .sort((left, right) => left.endOffset - right.endOffset)
-  const areNeeded = (some: typeof rooms) =>
-    some.length > 0 &&
-    rule.needsOneOf(
-      some.map(({ id }) => id),
-      copies,
-    )
+  const areNeeded = (some: typeof rooms) => some.length > 0 && needsOneOf(some.map(({ id }) => id))
   const short = rooms.filter(({ shortage }) => shortage !== undefined)
   const shortage = areNeeded(short)
     ? `messages cannot be replicated to slave ${short[0]!.id}, which has ${short[0]!.shortage}`

@@ -73,7 +73,7 @@ export class Slaves implements Capability, Replicas, Copies {
     this.#parts = parts
     this.#copies = parts.copies ?? new CountedCopies(parts.config)
     const onAcknowledged = (): void => {
-      serveSlaves(parts.store, this, this.#copies)
+      this.#shareRoom()
       this.confirm()
     }
     this.#tables = new TableFeeds({ ...parts, onAcknowledged })
@@ -275,7 +275,11 @@ export class Slaves implements Capability, Replicas, Copies {
 
   #forgetAbsent(): void {
     this.#tables.forgetAbsent((id) => [...this.#feeds].some(({ slaveId }) => slaveId === id))
-    serveSlaves(this.#parts.store, this, this.#copies)
+    this.#shareRoom()
+  }
+
+  #shareRoom(): void {
+    serveSlaves(this.#parts.store, this.tableReplicas, (ids) => this.#copies.needsOneOf(ids, this))
   }
 
   #settled(): Promise<void> {

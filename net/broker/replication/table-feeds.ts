@@ -114,7 +114,12 @@ export class TableFeeds {
       .flatMap((table) => changeOf(table, asked.tables.get(table.name)) ?? [])
     assert(decision <= decisions.latest, 'a slave has no decision that its master lacks')
     const position = { decision: decisions.latest, logOffset: store.log.writtenOffset }
-    const body = encodeTableSync({ term: this.#term, ...position, room: masterRoomOf(store), changes })
+    const body = encodeTableSync({
+      term: this.#term,
+      ...position,
+      room: masterRoomOf(store),
+      changes,
+    })
     return createResponse(request, ResponseCode.SUCCESS, { body })
   }
 }

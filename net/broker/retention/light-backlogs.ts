@@ -13,7 +13,13 @@ import { countedNameOf, LIGHT_PREFIX } from '../../../engine/format/light-names.
 import { LIGHT_TOPIC } from '../../../engine/stream/stream-names.ts'
 import { UNIT_BYTES } from '../../../engine/stream/unit-files.ts'
 import { unlessExpired } from '../../../workers/read/memory-look-up.ts'
-import type { DeletionCause, Holder, Question, SegmentRange, Store } from '../../../workers/store/store.ts'
+import type {
+  DeletionCause,
+  Holder,
+  Question,
+  SegmentRange,
+  Store,
+} from '../../../workers/store/store.ts'
 import type { StoreStreams } from '../../../workers/streams/store-streams.ts'
 import { type ConsumerOffsets, offsetKeyOf } from '../offsets/consumer-offsets.ts'
 import type { GroupTopics } from '../offsets/group-topics.ts'
@@ -227,7 +233,16 @@ export class LightBacklogs {
 }
 
 function emptyBacklog(group: string, topic: string): LightBacklog {
-  return { group, topic, queueId: 0, count: 0, queueCount: 0, names: [], isExpired: false, movedMs: 0 }
+  return {
+    group,
+    topic,
+    queueId: 0,
+    count: 0,
+    queueCount: 0,
+    names: [],
+    isExpired: false,
+    movedMs: 0,
+  }
 }
 
 /** No other tool lists a lite topic that no group has subscribed to. */

@@ -60,7 +60,8 @@ export class OffsetMoves extends SavedMap<Map<number, Move>> implements Replicat
   lead(): void {
     const { offsets, store } = this.#parts
     offsets.journal.onKey((key) => {
-      if (this.#pending.set(key, store.log.clock()).size > PENDING_COUNT_MAX) this.record(SLICE_COUNT)
+      if (this.#pending.set(key, store.log.clock()).size > PENDING_COUNT_MAX)
+        this.record(SLICE_COUNT)
     })
   }
 
@@ -130,7 +131,8 @@ export class OffsetMoves extends SavedMap<Map<number, Move>> implements Replicat
     const topic = topics.findForReading(name)
     if (topic === undefined || topics.isSystem(name)) return
     for (const [queueId, offset] of offsets.committedIn(key) ?? []) {
-      const isBehind = isQueueOf(store, topic, queueId) && offset < store.maxQueueOffset(name, queueId)
+      const isBehind =
+        isQueueOf(store, topic, queueId) && offset < store.maxQueueOffset(name, queueId)
       if (isBehind) yield [queueId, offset]
     }
   }

@@ -10,7 +10,12 @@ import { PropertyName } from '../../../engine/format/message-const.ts'
 import { messagesIn } from '../../../engine/format/stored-message.ts'
 import type { Holder, Question, SegmentRange, Store } from '../../../workers/store/store.ts'
 import { int64, numberMap } from '../../protocol/json-shape.ts'
-import { BENCH_TOPIC_PREFIX, DEAD_LETTER_PREFIX, RETRY_PREFIX, TOOLS_GROUP } from '../../protocol/system-topics.ts'
+import {
+  BENCH_TOPIC_PREFIX,
+  DEAD_LETTER_PREFIX,
+  RETRY_PREFIX,
+  TOOLS_GROUP,
+} from '../../protocol/system-topics.ts'
 import { objectFormat, SavedMap } from '../base/saved-map.ts'
 import type { ReplicatedTable } from '../base/table.ts'
 import { type ConsumerOffsets, topicAndGroup } from '../offsets/consumer-offsets.ts'
@@ -77,7 +82,8 @@ export class UnreadTopics extends SavedMap<Map<number, number>> implements Repli
     this.#isMaster = true
     for (const [topic, offsets] of this.byKey) {
       // The log was cut or replaced.
-      const isAhead = () => offsets.entries().some(([id, at]) => at > store.maxQueueOffset(topic, id))
+      const isAhead = () =>
+        offsets.entries().some(([id, at]) => at > store.maxQueueOffset(topic, id))
       if (topics.find(topic) === undefined || isAhead()) this.forget(topic)
     }
     groupTopics.journal.onKey((key) => {
@@ -178,7 +184,8 @@ export class UnreadTopics extends SavedMap<Map<number, number>> implements Repli
       const [topic, group] = topicAndGroup(key)
       if (groupTopics.concerns(group, topic)) read.add(topic)
     }
-    if (store.light !== undefined) for (const group of groups.values()) read.add(boundTopicOf(group))
+    if (store.light !== undefined)
+      for (const group of groups.values()) read.add(boundTopicOf(group))
     const isOwn = (name: string) =>
       topics.isSystem(name) || OWN_PREFIXES.some((prefix) => name.startsWith(prefix))
     const hasLiteReaders = ({ config, name }: Topic) =>

@@ -35,7 +35,8 @@ export function topicOfResent(
   if (group === undefined || header.batch || (header.reconsumeTimes ?? 0) > 0) return undefined
   const properties = propertiesFromString(header.properties ?? '')
   const { DLQ_ORIGIN_TOPIC, ORIGIN_GROUP, RETRY_TOPIC } = PropertyName
-  const popped = properties.get(ORIGIN_GROUP) === group ? properties.get(DLQ_ORIGIN_TOPIC) : undefined
+  const popped =
+    properties.get(ORIGIN_GROUP) === group ? properties.get(DLQ_ORIGIN_TOPIC) : undefined
   const isResent =
     properties.get(RESENT_FOR_PROPERTY) === group && !isFromConsumer(0, header.maxReconsumeTimes)
   if (popped === undefined && !isResent) return undefined

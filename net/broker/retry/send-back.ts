@@ -222,7 +222,11 @@ async function storeAgain(parts: SendBackParts, record: Buffer, retry: Retry): P
 }
 
 /** The original topic and message id are kept over all retries. */
-function retryProperties(message: StoredMessage, delayLevel: number, readsRetries: boolean): Buffer {
+function retryProperties(
+  message: StoredMessage,
+  delayLevel: number,
+  readsRetries: boolean,
+): Buffer {
   const { RETRY_TOPIC, ORIGIN_MESSAGE_ID, WAIT_STORE_MSG_OK, DELAY_TIME_LEVEL } = PropertyName
   const properties = new Map(message.properties)
   if (!properties.has(RETRY_TOPIC)) properties.set(RETRY_TOPIC, message.topic)

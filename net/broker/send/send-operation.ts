@@ -26,7 +26,12 @@ import { type PutHook, type PutMessage, type PutPlace, redirect } from '../base/
 import { outcomeError, storeFailure } from '../base/store-failure.ts'
 import { appenderFor, hasRoomToGrow, hasTooLongProperties } from '../base/stored-again.ts'
 import type { Retention } from '../retention/retention.ts'
-import { isDeadLetter, isFromConsumer, type RetryRules, redirectFailed } from '../retry/dead-letters.ts'
+import {
+  isDeadLetter,
+  isFromConsumer,
+  type RetryRules,
+  redirectFailed,
+} from '../retry/dead-letters.ts'
 import type { BrokerStats } from '../stats/broker-stats.ts'
 import { appendBatch, appendBatchWhole } from './batch-append.ts'
 import { CopyWaiter } from './copy-waiter.ts'
@@ -123,7 +128,9 @@ export class SendOperation {
     const isSingle = send.form === 'single'
     const place =
       (isSingle ? this.#redirect(send, target) : undefined) ?? target.place(send.queueId)
-    const count = isSingle ? this.#appendSingle(send, place, target) : this.#appendBatch(send, place)
+    const count = isSingle
+      ? this.#appendSingle(send, place, target)
+      : this.#appendBatch(send, place)
     if (count === 0) return 'segment'
     const byteCount = store.log.appendedOffset - send.physicalOffset
     // As in Java, a message counts for the topic that it is stored in.

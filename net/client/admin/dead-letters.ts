@@ -58,7 +58,8 @@ export async function letterQueuesAt(
     return { isKnown, queues: queues.map((queue) => placed(queue, broker, true)) }
   } catch (error) {
     if (!isUnknownRequest(error)) throw error
-    if (topic !== undefined) return { isKnown: true, queues: await plainQueues(admin, broker, topic) }
+    if (topic !== undefined)
+      return { isKnown: true, queues: await plainQueues(admin, broker, topic) }
     const topics = (await admin.topics.names()).filter((one) => one.startsWith(DEAD_LETTER_PREFIX))
     const answers = await inParallel(topics, (one) => letterQueuesAt(admin, broker, groupOf(one)))
     return { isKnown: true, queues: answers.flatMap(({ queues }) => queues) }

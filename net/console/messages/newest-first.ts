@@ -116,7 +116,10 @@ export function endsIn(next: string | undefined): ReadonlyMap<string, number> {
   return new Map(next?.split(',').map((text) => [placeOf(text).key, placeOf(text).offset]))
 }
 
-export function keyOf({ brokerName, queueId }: Pick<MessageQueue, 'brokerName' | 'queueId'>): string {
+export function keyOf({
+  brokerName,
+  queueId,
+}: Pick<MessageQueue, 'brokerName' | 'queueId'>): string {
   return `${brokerName}:${queueId}`
 }
 

@@ -5,7 +5,12 @@
  */
 
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
-import { LitePullConsumer, Producer, PushConsumer, type ReceivedMessage } from '../../../net/client/index.ts'
+import {
+  LitePullConsumer,
+  Producer,
+  PushConsumer,
+  type ReceivedMessage,
+} from '../../../net/client/index.ts'
 import { callAgena } from '../../helpers/called-agena.ts'
 import { RunningStandalone } from '../../helpers/running-standalone.ts'
 import { bodiesOf, Subscription } from '../broker/pop/pop-broker.ts'
@@ -85,7 +90,10 @@ test('list says when, which, how often tried, and where from', async () => {
 
 test('a group that never gave up has none, and a misspelt one is an error', async () => {
   const list = () => callAgena(['dlq', 'list', 'others', ...names])
-  expect(await list()).toMatchObject({ exitCode: 1, stderr: expect.stringContaining('a group named') })
+  expect(await list()).toMatchObject({
+    exitCode: 1,
+    stderr: expect.stringContaining('a group named'),
+  })
   await new Subscription((...request) => running.ask(...request), 'Orders', 'others').saveGroup({})
   expect(await list()).toEqual({ exitCode: 0, stdout: '', stderr: 'others has no dead letters\n' })
 })

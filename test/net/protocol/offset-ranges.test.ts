@@ -1,6 +1,11 @@
 import { expect, test } from 'vitest'
 import { formatMove, historyOf, MOVE_PROPERTY } from '../../../net/protocol/dead-letters.ts'
-import { addRange, gapsIn, hasOffset, type OffsetRange } from '../../../net/protocol/offset-ranges.ts'
+import {
+  addRange,
+  gapsIn,
+  hasOffset,
+  type OffsetRange,
+} from '../../../net/protocol/offset-ranges.ts'
 
 const OFFSETS = [0, 1, 2, 3, 4]
 const ALL = OFFSETS.flatMap((from) => [...OFFSETS, 5].map((to) => ({ from, to })))

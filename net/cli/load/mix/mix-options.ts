@@ -1,6 +1,6 @@
-import { BENCH_TOPIC_PREFIX } from '../../../protocol/system-topics.ts'
 import { readFileSync, statSync } from 'node:fs'
 import { I64_BYTES, MIB } from '../../../../engine/base/units.ts'
+import { BENCH_TOPIC_PREFIX } from '../../../protocol/system-topics.ts'
 import type { MessageOptions, TopicOptions } from '../bench-options.ts'
 import type { BenchReport } from '../bench-report.ts'
 import { LoadError } from '../errors.ts'

@@ -108,7 +108,8 @@ class SmallDisks {
         return 'later'
       },
     })
-    const isConsumed = async () => this.#owed.size === 0 || `${this.#owed.size} messages are missing`
+    const isConsumed = async () =>
+      this.#owed.size === 0 || `${this.#owed.size} messages are missing`
     await findings.insist('message-missed', isConsumed)
     await findings.insist('disk-drains', async () => {
       const shortages = await Promise.all(group.members.map((one) => this.#shortageOf(one)))
@@ -129,7 +130,9 @@ class SmallDisks {
 
   async #isHeld(members: readonly Member[]): Promise<boolean> {
     const shortages = await Promise.all(members.map((member) => this.#shortageOf(member)))
-    return shortages.some((text) => text?.includes('hold the oldest segment') || text?.includes('waits for'))
+    return shortages.some(
+      (text) => text?.includes('hold the oldest segment') || text?.includes('waits for'),
+    )
   }
 
   async #shortageOf({ address, name }: Member): Promise<string | undefined> {

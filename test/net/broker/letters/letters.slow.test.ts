@@ -17,7 +17,16 @@ import { SmallDisk } from '../../../helpers/small-disk.ts'
 import { temporaryFolder } from '../../../helpers/temporary-folder.ts'
 import { until } from '../../../helpers/until.ts'
 import { type Ask, numbered, PopBroker, Subscription } from '../pop/pop-broker.ts'
-import { commit, filled, HOUR_MS, large, restart, STORE, set, storeOf } from '../retention/losses.ts'
+import {
+  commit,
+  filled,
+  HOUR_MS,
+  large,
+  restart,
+  STORE,
+  set,
+  storeOf,
+} from '../retention/losses.ts'
 
 /** A group and its dead letters. */
 class Letters extends Subscription {
@@ -29,8 +38,8 @@ class Letters extends Subscription {
     await this.saveGroup({})
     const fields = sendFields(`%RETRY%${this.group}`, { e: 0, j: 17 })
     for (const body of bodies) {
-      const { code, remark } = await this.ask(RequestCode.SEND_MESSAGE_V2, fields, Buffer.from(body))
-      expect({ code, remark }).toEqual({ code: 0 })
+      const sent = await this.ask(RequestCode.SEND_MESSAGE_V2, fields, Buffer.from(body))
+      if (sent.code !== 0) throw new Error(sent.remark)
     }
   }
 
@@ -130,7 +139,7 @@ test('a kill between the copies and their entry doubles no letter', async () => 
   await letters.add(['a', 'b'])
   await filled(running)
   const { store } = running.broker
-  const { whenSettled } = Durability.prototype
+  const whenSettled = Reflect.get(Durability.prototype, 'whenSettled')
   let isCopied = false
   using _ = vi.spyOn(Durability.prototype, 'whenSettled').mockImplementation(function (
     this: Durability,

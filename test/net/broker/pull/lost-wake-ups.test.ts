@@ -163,7 +163,11 @@ class Interleaving {
       polls: this.#polls,
       scanner: undefined,
       limits: { toConsume: () => undefined },
-      retention: { noteHidden: () => undefined, noteMissed: () => undefined, noteRead: () => undefined },
+      retention: {
+        noteHidden: () => undefined,
+        noteMissed: () => undefined,
+        noteRead: () => undefined,
+      },
       positions: {
         isReset: () => false,
         placeOf: () => undefined,

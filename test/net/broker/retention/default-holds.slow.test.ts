@@ -112,6 +112,7 @@ test("neither a deleted group nor the broker's own topic leaves a hold", async (
   await set(running.ask, NO_SPACE)
   await whenMinOffset(traces, 10)
   await whenHeld(running, `group ${reader.group}`)
+  expect(await minOffsetOf(reader)).toBe(0)
   await reader.demand(RequestCode.DELETE_SUBSCRIPTIONGROUP, { groupName: reader.group })
   await whenMinOffset(reader, 20)
 })
@@ -126,6 +127,7 @@ test('cleanFileForciblyEnable=true deletes by force, until it is auto again', as
   await whenHeld(running, `group ${reader.group}`)
   await set(running.ask, 'cleanFileForciblyEnable=true')
   await whenMinOffset(reader, 20)
+  expect(await lossOf(reader)).toMatchObject({ lost: 17 })
 })
 
 test('the next master knows what was read without a group', async () => {
@@ -138,5 +140,6 @@ test('the next master knows what was read without a group', async () => {
   await group.elect(group.slaves[0]!)
   group.broker().store.configure({ diskFreeBytesMin: 2 ** 40 })
   const { holds, log } = storeOf(group.broker())
-  await until(() => log.segments.startOffset > 0 && holds.local?.owner === 'unread topics')
+  await until(() => log.segments.startOffset > 0 && holds.local?.reason !== undefined)
+  expect(holds.local).toMatchObject({ owner: 'unread topics', endOffset: 2 * 2 ** 20 })
 })

@@ -19,7 +19,9 @@ const CLAIMS: readonly Claim[] = [
 
 function keptWith(...overrides: string[]): string[] {
   const rules = new HoldRules(parseBrokerConfig({ overrides }).config)
-  return CLAIMS.map((claim) => OCCASIONS.map((one) => (rules.keeps(claim, one) ? 'k' : '-')).join(''))
+  return CLAIMS.map((claim) =>
+    OCCASIONS.map((one) => (rules.keeps(claim, one) ? 'k' : '-')).join(''),
+  )
 }
 
 test("the defaults are the manual's table", () => {
@@ -28,7 +30,9 @@ test("the defaults are the manual's table", () => {
   const cellsOf = (row: string) => row.split('|').slice(2, -1)
   const shown = rows.map((row) => cellsOf(row).map((cell) => (/kept|moved/.test(cell) ? 'k' : '-')))
   expect(keptWith()).toEqual(shown.map((cells) => cells.join('')))
-  expect(keptWith('cleanFileForciblyEnable=auto', 'keepUnconsumedMessages=auto')).toEqual(keptWith())
+  expect(keptWith('cleanFileForciblyEnable=auto', 'keepUnconsumedMessages=auto')).toEqual(
+    keptWith(),
+  )
 })
 
 test.each([

@@ -14,12 +14,27 @@ import { BrokerGroup } from '../../../helpers/broker-group.ts'
 import { pullFields, sendFields } from '../../../helpers/running-standalone.ts'
 import { until } from '../../../helpers/until.ts'
 import { PopBroker, Subscription } from '../pop/pop-broker.ts'
-import { commit, filled, HOUR_MS, large, lossOf, minOffsetOf, NO_SPACE, queueLossOf, STORE, set, whenMinOffset } from './losses.ts'
+import {
+  commit,
+  filled,
+  HOUR_MS,
+  large,
+  lossOf,
+  minOffsetOf,
+  NO_SPACE,
+  queueLossOf,
+  STORE,
+  set,
+  whenMinOffset,
+} from './losses.ts'
 
 const DELETING = { keepUnconsumedMessages: false }
 
 test('each group is warned, and then told what it has lost', async () => {
-  await using running = await PopBroker.start({ ...DELETING, store: { ...STORE, cleanFileForcibly: false } })
+  await using running = await PopBroker.start({
+    ...DELETING,
+    store: { ...STORE, cleanFileForcibly: false },
+  })
   const stopped = await filled(running)
   const { topic } = stopped
   const [done, popping, own] = [0, 1, 2].map(() => new Subscription(running.ask, topic))
@@ -92,7 +107,10 @@ test('counts survive a restart, even unsaved, and end with their group or topic'
 })
 
 test('a failover neither loses nor doubles a count', async () => {
-  await using group = await BrokerGroup.start(['minInSyncReplicas=1', 'keepUnconsumedMessages=false'], { names: ['one', 'two'] })
+  await using group = await BrokerGroup.start(
+    ['minInSyncReplicas=1', 'keepUnconsumedMessages=false'],
+    { names: ['one', 'two'] },
+  )
   const reader = new Subscription((...request) => group.ask(group.master, ...request))
   const onSlave = new Subscription(
     (...request) => group.ask(group.slaves[0]!, ...request),
@@ -151,7 +169,9 @@ test('keepUnconsumedMessages keeps an open transaction and commits it on a full 
   const other = await filled(running)
   await set(running.ask, NO_SPACE)
   const { log } = running.broker.store
-  await expect.poll(() => log.obstacle?.message).toMatch(/open transactions hold.*agena transaction/)
+  await expect
+    .poll(() => log.obstacle?.message)
+    .toMatch(/open transactions hold.*agena transaction/)
   using checks = vi.spyOn(TransactionChecker.prototype, 'ask')
   running.nowMs += 5 * HOUR_MS
   await until(() => checks.mock.calls.length >= 2)

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { PopBroker } from '../pop/pop-broker.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
+import { PopBroker } from '../pop/pop-broker.ts'
 
 test.each([
   ['NORMAL', { readQueueNums: 3, writeQueueNums: 3 }, 1],
