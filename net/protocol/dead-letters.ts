@@ -1,6 +1,6 @@
 /**
- * GET_DEAD_LETTERS and FINISH_DEAD_LETTERS, which RocketMQ does not have, and the properties of dead
- * letters. A letter is finished when it is resent, purged, or consumed from its topic.
+ * GET_DEAD_LETTERS and FINISH_DEAD_LETTERS, which RocketMQ does not have, and the properties of
+ * dead letters. A letter is finished when it is resent, purged, or consumed from its topic.
  */
 import { optional, required } from './header-table.ts'
 import { boolean, int32, int64, list, object, type ShapeOf, text } from './json-shape.ts'

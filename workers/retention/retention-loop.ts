@@ -169,8 +169,8 @@ export class RetentionLoop {
   }
 
   /**
-   * @internal {@link roomEndOffset}, if this store keeps room there for the release of holds. A disk
-   * of very few segments cannot.
+   * @internal {@link roomEndOffset}, if this store keeps room there for the release of holds. A
+   * disk of very few segments cannot.
    */
   get keptEndOffset(): number | undefined {
     const { config, holds, log } = this.#parts.store

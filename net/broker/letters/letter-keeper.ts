@@ -229,7 +229,7 @@ export class LetterKeeper implements Capability, Holder {
     for (const queue of ledger.queues()) ledger.review(queue, this.#lossReason)
     if (spaceBytes === 0 || this.#movedBytes < WARNING_SHARE * spaceBytes) return
     const fact = `old dead letters take ${byteText(Math.round(this.#movedBytes))}`
-    const limit = `beyond ${byteText(Math.round(spaceBytes))}, a tenth of the disk, the oldest expire`
-    this.#log.warn('space', `${fact}; ${limit}: ${WAYS_OUT}`)
+    const limit = `${byteText(Math.round(spaceBytes))}, a tenth of the disk`
+    this.#log.warn('space', `${fact}; beyond ${limit}, the oldest expire: ${WAYS_OUT}`)
   }
 }

@@ -1,6 +1,6 @@
 /**
  * Appends the unfinished dead letters of the oldest segments to their queues again, so that these
- * segments can be deleted. The ledger is durable at each step, so a kill or a failover repeats none:
+ * segments can be deleted. A kill or a failover at any step doubles no letter:
  *
  *     announce the move ─▶ append a batch ─▶ flushed and irrevocable ─▶ enter the copies ─▶ …
  *

@@ -261,9 +261,9 @@ export const BROKER_ROWS = {
   liteSubscriptionTimeoutMs: live(milliseconds, 180_000, 'liteSubscriptionCheckTimeoutMills'),
 
   // ## Unconsumed messages
-  /** Whether segments with unconsumed messages stay, so that a full disk rejects sends. With `auto`,
-   *  a group that has not moved for `fileReservedTime` loses its expired messages when the disk
-   *  needs the space. A topic's `reserve.time` always applies. */
+  /** Whether segments with unconsumed messages stay, so that a full disk rejects sends. With
+   *  `auto`, a group that has not moved for `fileReservedTime` loses its expired messages when the
+   *  disk needs the space. A topic's `reserve.time` always applies. */
   keepUnconsumedMessages: live(flagOrAuto, 'auto'),
 
   // ## POP consumption

@@ -1,8 +1,8 @@
 /**
  * Lets the full disks of a group drain. A slave at its limit stops copying the log, and then gets
- * no progress either, so its holds would never end by themselves. Each round of SYNC_TABLES carries:
+ * no progress either, so its holds would never end by themselves. A round of SYNC_TABLES carries:
  *
- *     slave ─▶ master    its oldest segment, if that is held      ─▶ the master asks its own holders
+ *     slave ─▶ master    its oldest segment, if that is held      ─▶ the master asks its holders
  *                        its shortage                             ─▶ sends stop if they need it
  *                        the end of its room                      ─▶ deliveries stop short of it
  *     master ─▶ slave    the offset before which nothing is held  ─▶ the slave deletes up to there
@@ -12,6 +12,12 @@ import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import type { MasterRoom, SlaveRoom } from '../../protocol/table-sync.ts'
 
 type RoomStore = Pick<ThreadedStore, 'log' | 'retention'>
+
+interface Reporter {
+  /** Undefined once it is closed. */
+  readonly connection: unknown
+  readonly room?: SlaveRoom | undefined
+}
 
 export function slaveRoomOf({ log, retention }: RoomStore): SlaveRoom {
   const { obstacle } = log
@@ -29,7 +35,7 @@ export function masterRoomOf({ log, retention }: RoomStore): MasterRoom {
  */
 export function serveSlaves(
   { retention }: RoomStore,
-  slaves: ReadonlyMap<number, { readonly connection: unknown; readonly room?: SlaveRoom | undefined }>,
+  slaves: ReadonlyMap<number, Reporter>,
   needsOneOf: (slaveIds: readonly number[]) => boolean,
 ): void {
   const rooms = [...slaves].flatMap(([id, { connection, room }]) =>

@@ -1,8 +1,8 @@
 /**
  * Which messages outlive the deletion of their segment. docs/retention.md has the same table.
  *
- * A reader is forgotten in a queue or lite topic if its offset has not moved for the retention time.
- * Dead letters are moved instead of holding their segment.
+ * A reader is forgotten in a queue or lite topic if its offset has not moved for the retention
+ * time. Dead letters are moved instead of holding their segment.
  */
 import type { Occasion } from '../../../workers/store/store.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
@@ -22,7 +22,7 @@ export type Claim = keyof typeof KEPT
 export type HoldSettings = Pick<BrokerConfig, 'keepUnconsumedMessages' | 'store'>
 
 export class HoldRules {
-  /** This slave's master cannot answer for it, and deletes by force itself: see `replica-room.ts`. */
+  /** This slave's master cannot answer for it, and deletes by force: see `replica-room.ts`. */
   hasSilentMaster = false
   readonly #config: HoldSettings
 

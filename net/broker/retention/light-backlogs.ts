@@ -41,8 +41,8 @@ const VALID_MS = 1_000
 /** A search that only warns takes at most this share of the time. */
 const AHEAD_TIME_SHARE = 0.0005
 const REMEDY =
-  'consume them, reset their offsets (agena admin resetOffsetByTime), or delete the group with its ' +
-  'offsets (agena admin deleteSubGroup -r true)'
+  'consume them, reset their offsets (agena admin resetOffsetByTime), or delete the group with ' +
+  'its offsets (agena admin deleteSubGroup -r true)'
 const NAMED_COUNT_MAX = 5
 
 /** The sum over the light queues of a group, under the names of `countedNameOf`. */

@@ -1,7 +1,7 @@
 /**
  * What retention means for consumers: holds (`hold-rules.ts`), warnings before they lose messages,
- * counts afterwards, and topics with a lifetime of their own. Every replica keeps segments and hides
- * expired messages by itself. Only a master counts, and its slaves copy the counts.
+ * counts afterwards, and topics with a lifetime of their own. Every replica keeps segments and
+ * hides expired messages by itself. Only a master counts, and its slaves copy the counts.
  */
 import { describeError } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'

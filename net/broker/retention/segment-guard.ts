@@ -17,8 +17,8 @@ const VALID_MS = 1_000
 const NAMED_COUNT_MAX = 3
 
 export const WAYS_OUT =
-  'consume them, reset the offsets (agena admin resetOffsetByTime), or delete the subscription or ' +
-  'the group (agena admin deleteSubscription, deleteSubGroup)'
+  'consume them, reset the offsets (agena admin resetOffsetByTime), or delete the subscription ' +
+  'or the group (agena admin deleteSubscription, deleteSubGroup)'
 
 export interface SegmentGuardParts {
   readonly store: Store
@@ -126,7 +126,8 @@ export function describeHolders(holders: readonly GroupQueue[], waysOut = WAYS_O
   const names = [...new Set(holders.map(nameOf))]
   const more = names.length > NAMED_COUNT_MAX ? ' and others' : ''
   const whose = names.slice(0, NAMED_COUNT_MAX).join(', ') + more
-  return `unconsumed messages of ${whose} hold the oldest segment (keepUnconsumedMessages): ${waysOut}`
+  const fact = `unconsumed messages of ${whose} hold the oldest segment`
+  return `${fact} (keepUnconsumedMessages): ${waysOut}`
 }
 
 export function describeUnknownHolders(failure: string): string {

@@ -36,7 +36,7 @@ const POP_CODES = [
   RequestCode.PEEK_MESSAGE,
   RequestCode.POLLING_INFO,
 ]
-/** Admin requests that change messages, or must see all changes. A slave has no handlers for them, and forwards them. */
+/** Admin requests that change messages, or must see all changes. A slave forwards them. */
 const FORWARDED_CODES = [
   RequestCode.CANCEL_WAITING_MESSAGE,
   RequestCode.SKIP_MESSAGE,

@@ -120,7 +120,8 @@ export async function finishLetters(
   offsets: readonly OffsetRange[],
 ): Promise<number> {
   if (!canFinish) {
-    const message = `${broker.brokerName} is RocketMQ's broker or an older one, and keeps dead letters until they expire`
+    const kind = "RocketMQ's broker or an older one"
+    const message = `${broker.brokerName} is ${kind}, and keeps dead letters until they expire`
     const responseCode = ResponseCode.REQUEST_CODE_NOT_SUPPORTED
     throw new ClientError('CLIENT_REQUEST_REFUSED', message, { responseCode })
   }

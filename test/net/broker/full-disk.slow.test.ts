@@ -30,7 +30,7 @@ const DISKS = [
 
 const start = (disk: SmallDisk): Promise<RunningStandalone> =>
   RunningStandalone.start(
-    { store: STORE, flushConsumerOffsetIntervalMs: 100 },
+    { store: STORE, flushConsumerOffsetIntervalMs: 100, keepUnconsumedMessages: false },
     { dataDirectory: join(disk.path, 'data') },
   )
 

@@ -124,7 +124,7 @@ describe.skipIf(disk === undefined)('a full disk (skipped where nothing may be m
 
   test('keeps the newest where more comes than fits, and refuses nothing', async () => {
     writeFileSync(filler, Buffer.alloc(LESS_FILLER_BYTES, 1))
-    server = start('deleteCommitLogFilesInterval=0')
+    server = start('deleteCommitLogFilesInterval=0', 'cleanFileForciblyEnable=true')
     for (let round = 0; round < 3; round += 1) {
       const { exitCode, stderr } = await produce(75)
       expect(stderr).not.toMatch(/failed/)

@@ -83,7 +83,7 @@ async function expire(running: PopBroker): Promise<void> {
   await until(() => segments.startOffset >= startOffset)
 }
 
-test('unfinished letters are moved, keep their time, and are finished by an old offset', async () => {
+test('letters are moved, keep their time, and are finished by an old offset', async () => {
   await using running = await PopBroker.start({ store: STORE })
   const letters = new Letters(running.ask)
   const firstMs = running.nowMs

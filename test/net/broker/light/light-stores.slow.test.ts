@@ -35,6 +35,7 @@ const STORE = {
   cleanFileForcibly: false,
   diskMaxUsedPercent: 95,
 }
+const DELETING = { enableLmq: true, keepUnconsumedMessages: false, store: STORE }
 
 const storeOf = ({ broker }: PopBroker) => broker.store as ThreadedStore
 const logged = ({ log }: PopBroker, text: string) => log.filter((line) => line.includes(text))
@@ -209,7 +210,7 @@ test('a lite topic needs the permissions of its parent, and a light queue its ow
 })
 
 test('retention warns each group, and counts its losses under the parent', async () => {
-  await using running = await PopBroker.start({ enableLmq: true, store: STORE })
+  await using running = await PopBroker.start(DELETING)
   const chats = await lightClient(running, LITE_PARENT)
   const bound = { '+lite.bind.topic': chats.topic }
   const auditors = new LightClient(running.ask, chats.topic)
@@ -239,7 +240,7 @@ test('retention warns each group, and counts its losses under the parent', async
 })
 
 test('a subscriber loses messages that only another group has consumed', async () => {
-  await using running = await PopBroker.start({ enableLmq: true, store: STORE })
+  await using running = await PopBroker.start(DELETING)
   const fast = await lightClient(running, LITE_PARENT)
   const slow = new LightClient(running.ask, fast.topic)
   const { group, topic } = slow
@@ -262,7 +263,7 @@ test('a subscriber loses messages that only another group has consumed', async (
 })
 
 test('a start counts the losses whose counts were not saved, once', async () => {
-  await using running = await PopBroker.start({ enableLmq: true, store: STORE })
+  await using running = await PopBroker.start(DELETING)
   const chats = await lightClient(running, LITE_PARENT)
   await chats.saveGroup({ attributes: { '+lite.bind.topic': chats.topic } })
   await chats.send(['a', 'b', 'c'], lite('ann'))
@@ -284,7 +285,7 @@ test('a start counts the losses whose counts were not saved, once', async () => 
 })
 
 test('an emptied name stays until the count of its losses is saved', async () => {
-  await using running = await PopBroker.start({ enableLmq: true, store: STORE })
+  await using running = await PopBroker.start(DELETING)
   const chats = await lightClient(running, LITE_PARENT)
   await chats.saveGroup({ attributes: { '+lite.bind.topic': chats.topic } })
   await chats.send(['a', 'b'], lite('ann'))

@@ -197,7 +197,7 @@ describe('messages in flight', () => {
 
   test('that retention deletes are no longer in flight', async () => {
     const store = { fileReservedMs: 0, deleteSegmentIntervalMs: 10, cleanResourceIntervalMs: 100 }
-    await using expiring = await PopBroker.start({ store })
+    await using expiring = await PopBroker.start({ store, keepUnconsumedMessages: false })
     const reader = await expiring.subscribe()
     await reader.send(numbered(13, 'x'.repeat(100_000)))
     await reader.take(12)
@@ -211,7 +211,7 @@ describe('messages in flight', () => {
 
   test('that retention deletes do not hold up their queues', async () => {
     const store = { fileReservedMs: 0, deleteSegmentIntervalMs: 10, cleanResourceIntervalMs: 100 }
-    await using expiring = await PopBroker.start({ store })
+    await using expiring = await PopBroker.start({ store, keepUnconsumedMessages: false })
     const reader = await expiring.subscribe()
     const [orderly, late] = [0, 1].map(() => new Subscription(expiring.ask, reader.topic))
     await reader.send(numbered(13, 'x'.repeat(100_000)))
@@ -235,7 +235,7 @@ describe('messages in flight', () => {
 
 test('after retention, only a group that is new to a topic skips messages', async () => {
   const store = { fileReservedMs: 0, deleteSegmentIntervalMs: 10, cleanResourceIntervalMs: 100 }
-  await using expiring = await PopBroker.start({ store })
+  await using expiring = await PopBroker.start({ store, keepUnconsumedMessages: false })
   const known = await expiring.subscribe()
   const LAST = { initMode: 1 }
   await known.pop(LAST)

@@ -1,5 +1,5 @@
 /**
- * Goal: without settings, retention keeps what a consumer needs, and no forgotten reader stops sends.
+ * Goal: by default, retention keeps what a consumer needs, and no forgotten reader stops sends.
  * Method: segments of ten messages, deleted by moving the broker's clock or its limit of space.
  */
 import { expect, test } from 'vitest'

@@ -44,7 +44,8 @@ function startShard(storeDirectory: string, listenPort: number) {
     },
   }
   const defaults = { storeDirectory, listenPort, store: { ...SMALL_STORE, fileReservedMs: 0 } }
-  const { config } = parseBrokerConfig({ defaults, overrides: ['accessControl=report'] })
+  const overrides = ['accessControl=report', 'keepUnconsumedMessages=false']
+  const { config } = parseBrokerConfig({ defaults, overrides })
   const extras = { logger: undefined, shardLink }
   const started = Broker.start(config, extras)
   const admit = async (update: Update): Promise<Broker> => {

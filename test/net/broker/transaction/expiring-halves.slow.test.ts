@@ -70,7 +70,8 @@ test('while sends are rejected, an open transaction is abandoned, and not lost',
   await sendHalf(running, 'open')
   for (let count = 0; count < 2; count += 1) await send('', 600_000)
   const { store } = running.server.broker
-  store.configure({ diskFreeBytesMin: 2 ** 40, cleanResourceIntervalMs: 50 })
+  const forced = { cleanFileForcibly: true, diskFreeBytesMin: 2 ** 40, cleanResourceIntervalMs: 50 }
+  await running.server.broker.configure({ store: forced })
   await expect.poll(() => store.log.segments.startOffset, WAIT).toBeGreaterThan(0)
   await expect.poll(() => values(OPEN, ABANDONED), WAIT).toEqual([0, 1])
   expect(errors.filter((line) => line.startsWith('half message'))).toEqual([
