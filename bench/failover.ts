@@ -63,7 +63,7 @@ class Probe implements AsyncDisposable {
       const sentMs = performance.now()
       try {
         const message = { topic: topicName(0), body: 'probe' }
-        if ((await this.#producer.send(message, { shardingKey })).status !== 'SEND_OK') continue
+        await this.#producer.send(message, { shardingKey })
         this.#acknowledgedMs.push(performance.now())
         this.#lastSentMs = Math.max(this.#lastSentMs, sentMs)
       } catch (error) {

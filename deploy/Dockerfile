@@ -52,6 +52,6 @@ VOLUME /var/lib/agena
 EXPOSE 9876 10911 8081
 ENTRYPOINT ["agena"]
 # Each client gets the broker's address by which it reached the name server, unless
-# AGENA_BROKER_IP1 is set.
+# AGENA_BROKER_IP1 is set. The server starts only with AGENA_ACCESS_CONTROL (enforce or off) or mutual TLS.
 CMD ["standalone", "--host", "0.0.0.0", "--auto-address"]
 HEALTHCHECK --start-period=60s --timeout=10s CMD ["agena", "health", "--local", "--liveness"]

@@ -3,7 +3,8 @@
 #   docker compose -f deploy/compose.yaml up --build --detach
 #
 # Clients in this network use namesrv-1:9876;namesrv-2:9876;namesrv-3:9876. Clients on the host use
-# 127.0.0.1:9876;127.0.0.1:9886;127.0.0.1:9896, or the IP address in AGENA_HOST.
+# 127.0.0.1:9876;127.0.0.1:9886;127.0.0.1:9896, or the IP address in AGENA_HOST. That variable also
+# needs AGENA_ACCESS_CONTROL: off, or enforce with the two variables for users below.
 # See docs/deployment.md.
 name: agena
 
@@ -20,10 +21,16 @@ x-etcd: &etcd
     ETCD_LISTEN_CLIENT_URLS: http://0.0.0.0:2379
     ETCD_AUTO_COMPACTION_RETENTION: 1h
 
+x-access: &access
+  AGENA_ACCESS_CONTROL: ${AGENA_ACCESS_CONTROL:-${AGENA_HOST:+unset beside AGENA_HOST}}
+  AGENA_INNER_CLIENT_AUTHENTICATION_CREDENTIALS: ${AGENA_INNER_CLIENT_AUTHENTICATION_CREDENTIALS:-}
+
 x-namesrv: &namesrv
   <<: *agena
+  environment: *access
+  # Unlike accessControl=off, aclEnable=false yields to the variable.
   command: >-
-    namesrv --host 0.0.0.0 --listener external:9877
+    namesrv --host 0.0.0.0 --listener external:9877 --set aclEnable=false
     --controller http://etcd-1:2379,http://etcd-2:2379,http://etcd-3:2379
   # One DNS name for all three.
   networks: { default: { aliases: [namesrv] } }
@@ -31,6 +38,9 @@ x-namesrv: &namesrv
 
 x-broker: &broker
   <<: *agena
+  environment:
+    <<: *access
+    AGENA_INIT_AUTHENTICATION_USER: ${AGENA_INIT_AUTHENTICATION_USER:-}
   depends_on: [namesrv-1, namesrv-2, namesrv-3]
   stop_grace_period: 1m
 
@@ -99,7 +109,7 @@ services:
 
   console:
     <<: *agena
-    command: console -n namesrv:9876 --host 0.0.0.0 --port 8082 --read-only
+    command: console -n namesrv:9876 --host 0.0.0.0 --port 8082 --read-only --access-control off
     ports: ["${AGENA_HOST:-127.0.0.1}:8082:8082"]
     depends_on: [namesrv-1, namesrv-2, namesrv-3]
     # The image's check is for brokers and name servers.

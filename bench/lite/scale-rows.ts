@@ -2,6 +2,7 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { systemErrorCode } from '../../engine/base/errors.ts'
 import { KIB, MIB } from '../../engine/base/units.ts'
 import { ProcessMeter } from '../../net/cli/load/broker-process.ts'
 import { Producer } from '../../net/client/index.ts'
@@ -122,7 +123,7 @@ export async function measureFailover(plan: Plan): Promise<Figures> {
     await checkNameCount(master.address, plan.manyNameCount)
     const startMs = performance.now()
     await group.kill(master.name)
-    while ((await producer.send(message)).status !== 'SEND_OK');
+    while (!(await isDurable(producer.send(message))));
     note(figures, 'pauseMs', performance.now() - startMs)
     if (count < plan.killCount) await group.startMember(master.name)
   }
@@ -152,4 +153,14 @@ export async function measureExpiry(plan: Plan): Promise<Figures> {
     note(figures, 'streamsMib', broker.files(join('agena', 'streams')).sizeMib)
   }
   return figures
+}
+
+async function isDurable(sent: Promise<unknown>): Promise<boolean> {
+  try {
+    await sent
+    return true
+  } catch (error) {
+    if (systemErrorCode(error) === 'CLIENT_SEND_NOT_DURABLE') return false
+    throw error
+  }
 }

@@ -54,8 +54,8 @@ etcd:
   resources:
     requests: { cpu: 100m, memory: 256Mi }
 
+# Give it a Secret or the passwords, or turn it off with `enabled: false`.
 accessControl:
-  enabled: false
   # A Secret with the keys `initAuthenticationUser` and `innerClientAuthenticationCredentials`.
   existingSecret: ""
   # Without that: the passwords of the Super users `admin` and `brokers`.
@@ -67,9 +67,7 @@ tls:
   existingSecret: ""
   # `permissive` also accepts plaintext.
   mode: enforcing
-  # Accept only clients with a certificate from that CA.
-  mutual: false
-
+  # `mutual: true` accepts only clients with a certificate from that CA. Only `false` undoes that.
 # For clients outside the cluster.
 external:
   enabled: false

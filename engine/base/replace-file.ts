@@ -2,6 +2,7 @@ import { constants } from 'node:fs'
 import { copyFile, type FileHandle, mkdir, open, rename, rm } from 'node:fs/promises'
 import { dirname, resolve } from 'node:path'
 import { systemErrorCode } from './errors.ts'
+import { FILE_MODE, FOLDER_MODE, isOpenToOthers, newMode } from './new-modes.ts'
 import { FOLDER_SYNC_FLAGS, isFolderSyncMissing, outlastUse } from './windows-files.ts'
 
 const TEMPORARY_SUFFIX = '.tmp'
@@ -12,7 +13,7 @@ export const BACKUP_SUFFIX = '.bak'
  * Replaces the contents of a file. After a crash at any step, `path` holds either the old or the
  * new contents, complete. Creates the folder if needed and keeps the old contents in `<path>.bak`.
  * The caller must not replace the same file twice at a time.
- * @param mode who may read the file, if not everybody
+ * @param mode who may read the file. @default other accounts only if they could before
  * @throws the system's error; the old contents are still in place
  */
 export async function replaceFile(
@@ -22,9 +23,11 @@ export async function replaceFile(
 ): Promise<void> {
   const temporary = `${path}${TEMPORARY_SUFFIX}`
   // For a relative path in a deleted folder, Node.js would try for ever.
-  await mkdir(resolve(dirname(path)), { recursive: true })
+  const folder = resolve(dirname(path))
+  await mkdir(folder, { recursive: true, mode: newMode(folder, FOLDER_MODE) })
+  const usualMode = isOpenToOthers(path) ? FILE_MODE : newMode(path, FILE_MODE)
   try {
-    await writeSynced(temporary, contents, mode)
+    await writeSynced(temporary, contents, { mode, usualMode })
     await keepBackup(path)
     await outlastUse(() => rename(temporary, path))
   } catch (error) {
@@ -39,9 +42,9 @@ export async function replaceFile(
 async function writeSynced(
   path: string,
   contents: string | Uint8Array | Uint8Array[],
-  mode?: number,
+  { mode, usualMode }: { readonly mode: number | undefined; readonly usualMode: number },
 ): Promise<void> {
-  const file = await open(path, 'w', mode)
+  const file = await open(path, 'w', mode ?? usualMode)
   try {
     // A file that a crash has left keeps its mode when it is opened.
     if (mode !== undefined) await file.chmod(mode)

@@ -1,6 +1,7 @@
 import * as fs from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import { systemErrorCode } from '../base/errors.ts'
+import { FOLDER_MODE, newMode } from '../base/new-modes.ts'
 import { pathExists } from '../base/path-exists.ts'
 import { PAGE_BYTES } from '../base/units.ts'
 import type { DiskSpace } from './disk-space.ts'
@@ -13,12 +14,18 @@ export const OPEN_FLAGS: Readonly<Record<OpenIntent, number>> = {
   write: fs.constants.O_RDWR,
   create: fs.constants.O_RDWR | fs.constants.O_CREAT,
 }
-/** Java's permissions, before the process's umask. */
-export const FILE_MODE = 0o644
+/** Java's permissions. */
+const FILE_MODE = 0o644
+
+/** Opens a file of a store, which `flags` may create. */
+export function openFile(path: string, flags: number): number {
+  const mayCreate = (flags & fs.constants.O_CREAT) !== 0
+  return fs.openSync(path, flags, mayCreate ? newMode(path, FILE_MODE) : undefined)
+}
 
 /** The calls that Node offers, as they work on Linux. Both modes build on them. */
 export const plainCalls = {
-  open: (path, intent) => fs.openSync(path, OPEN_FLAGS[intent], FILE_MODE),
+  open: (path, intent) => openFile(path, OPEN_FLAGS[intent]),
   close: (fd) => fs.closeSync(fd),
   sizeBytes: (fd) => fs.fstatSync(fd).size,
   modifiedMs: (path) => fs.statSync(path).mtimeMs,
@@ -73,14 +80,15 @@ function blockBytesOf(path: string, { bsize, frsize }: fs.StatsFs & { frsize?: n
 function makeDirectory(given: string): void {
   // For a relative path in a deleted folder, Node.js would try for ever.
   const path = resolve(given)
+  const mode = newMode(path, FOLDER_MODE)
   try {
-    fs.mkdirSync(path, { recursive: true })
+    fs.mkdirSync(path, { recursive: true, mode })
   } catch (error) {
     // When a folder cannot be created, Node reports only that it does not exist. Creating one after
     // the other gives the real reason.
     if (systemErrorCode(error) !== 'ENOENT') throw error
     if (!pathExists(dirname(path))) makeDirectory(dirname(path))
-    fs.mkdirSync(path)
+    fs.mkdirSync(path, mode)
   }
 }
 

@@ -15,7 +15,7 @@ import { sleepSync } from '../base/windows-files.ts'
 import type { OpenIntent } from './file-system.ts'
 import { lockNameOf, takeName } from './lock-names.ts'
 import { listLocks } from './lock-table.ts'
-import { FILE_MODE, OPEN_FLAGS } from './plain-calls.ts'
+import { OPEN_FLAGS, openFile } from './plain-calls.ts'
 
 /** Node passes these flags on, but does not export them. */
 const WINDOWS_EXLOCK = 0x1000_0000
@@ -54,7 +54,7 @@ export function closeAndUnlock(fd: number): void {
 
 function tryOpenLocked(path: string, flags: number): number | undefined {
   if (/^(linux|android)$/.test(process.platform)) {
-    return keepIf(openSync(path, flags, FILE_MODE), (fd) => lockOnLinux(fd, path))
+    return keepIf(openFile(path, flags), (fd) => lockOnLinux(fd, path))
   }
   if (/^darwin$|bsd$/.test(process.platform)) {
     return openExclusively(path, flags | BSD_EXLOCK | constants.O_NONBLOCK, 'EAGAIN')
@@ -68,7 +68,7 @@ function tryOpenLocked(path: string, flags: number): number | undefined {
 function openExclusively(path: string, flags: number, heldCode: string): number | undefined {
   const tryOpen = () => {
     try {
-      return openSync(path, flags, FILE_MODE)
+      return openFile(path, flags)
     } catch (error) {
       const code = systemErrorCode(error)
       if (code === heldCode) return undefined

@@ -424,6 +424,14 @@ export const STORE_FILES = {
     ifLost: SAVED_SETTINGS,
     isTierExtra: true,
   },
+  'agena/guards.json': {
+    kind: 'decision',
+    content: 'whether the broker had access control or mutual TLS',
+    ifLost: 'if corrupt, a start without them needs `accessControl=off`',
+    codec: fieldsOf({ guards: listOf(isText), offLines: listOf(isText) }),
+    remedy: 'start the broker with its access control, which writes the file again',
+    isTierExtra: true,
+  },
   'agena/namesrv.properties': {
     kind: 'decision',
     content: 'those of the name server of `agena standalone`',

@@ -5,6 +5,7 @@
  */
 import { type FileHandle, open, rm } from 'node:fs/promises'
 import { basename, dirname } from 'node:path'
+import { FILE_MODE, newMode } from '../base/new-modes.ts'
 import { replaceFile, syncFolder } from '../base/replace-file.ts'
 import { DiskReserve, isDiskFull, type ReserveUse, withReserve } from './disk-reserve.ts'
 import type { FileSystem } from './file-system.ts'
@@ -49,7 +50,7 @@ export function changeStoreFile<T>(
   change: (file: FileHandle) => Promise<T>,
 ): Promise<T> {
   return write(path, async () => {
-    await using file = await open(path, flags)
+    await using file = await open(path, flags, newMode(path, FILE_MODE))
     const result = await change(file)
     if (placeOf(path).row?.isVolatile !== true) await file.datasync()
     return result

@@ -23,7 +23,9 @@ import type { OpenTls } from '../remoting/tls/server-tls.ts'
 import { BATCH_BYTES, Transport } from '../remoting/transport.ts'
 import { WebError } from '../web/errors.ts'
 import type { ThreadServerOptions } from '../web/thread-messages.ts'
-import { BrokerClient } from './access/broker-client.ts'
+import { BrokerClient, brokerSigner } from './access/broker-client.ts'
+import { GuardRecord } from './access/guard-record.ts'
+import { permissionRoute } from './access/permission-route.ts'
 import { takeOverFromSlaves } from './acting/returning-master.ts'
 import type { ShardPlace } from './admin/broker-health.ts'
 import { type Periodic, startPeriodic } from './base/periodic.ts'
@@ -112,13 +114,17 @@ export class BrokerInstance extends Lifecycle implements Instance {
     const saved = savedBrokerSettings([config.storeDirectory], logger)
     const settings = new BrokerSettings(config, extras.configFile, saved)
     settings.onChange(() => logger.configure?.(settings.live))
-    const opened = openBrokerStore(settings, options, isReady)
+    const guards = new GuardRecord(settings.live, logger)
+    const opened = openBrokerStore(settings, options, isReady, guards)
     const store = await opened.catch(async (error: unknown) => {
       await tls.close()
       throw error
     })
     broker = new BrokerInstance(settings, { store, tls }, extras)
+    broker.attach(guards)
+    settings.onChange(() => void guards.save())
     try {
+      await guards.save()
       noteStart({ store, logger, member }, config, hasLostPower)
       await broker.#open()
     } catch (error) {
@@ -146,8 +152,11 @@ export class BrokerInstance extends Lifecycle implements Instance {
     this.attach({ close: () => settings.settled() })
     this.#tls = this.attach(tls)
     this.#logger = logger
-    const routes: RequestRoutes = { route: (code) => this.#registration?.route(code) }
+    const routes: RequestRoutes = {
+      route: (code) => permissionRoute(code, this.#parts?.guard) ?? this.#registration?.route(code),
+    }
     this.#client = this.attach(new BrokerClient({ ...users, logger, tls: tls.client }, routes))
+    if (extras.member !== undefined) extras.member.sign = brokerSigner(users)
     this.#nameServers = nameServersOf(this.config, logger)
     this.#web = this.attach(new BrokerWeb(logger))
     this.#transport = new Transport(store.log.memory?.allot(BATCH_BYTES))

@@ -107,6 +107,7 @@ import { waitingRoutes } from './waiting/waiting-routes.ts'
 export class BrokerParts implements Closable {
   readonly topics: TopicConfigs
   readonly access: BrokerContext['access']
+  readonly guard: BrokerContext['guard']
   readonly metrics: Metrics
   readonly health: BrokerHealth
   readonly grpc: GrpcEndpoint
@@ -151,6 +152,7 @@ export class BrokerParts implements Closable {
     this.#context = context
     this.topics = topics
     this.access = context.access
+    this.guard = context.guard
     const { light } = context.store
     const consuming = { lite: () => this.#lite, pops: () => this.pops }
     const liteParts = light && { ...context, ...consuming, light }
@@ -254,8 +256,7 @@ export class BrokerParts implements Closable {
     return [
       clients,
       context.conflicts,
-      { routes: clientRoutes(context) },
-      { routes: groupQueryRoutes(clients) },
+      { routes: [...clientRoutes(context), ...groupQueryRoutes(clients)] },
       { routes: clientCallRoutes(context) },
       this.#locks,
       { routes: lockRoutes(this.#locks) },

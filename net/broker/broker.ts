@@ -56,6 +56,7 @@ export class Broker extends Lifecycle {
   /**
    * Opens the store and listens. Resolves when the broker has its role, after the first attempt to
    * register with the name servers.
+   * @throws {BrokerOptionError} `BROKER_UNPROTECTED`
    * @throws {StoreError} as `ThreadedStore.open`
    * @throws {RemotingError} `REMOTING_LISTEN_FAILED`, `REMOTING_TLS_INVALID`
    * @throws {AgenaError} `REPLICATION_MASTER_UNKNOWN`, `REPLICATION_REFUSED`,

@@ -115,7 +115,8 @@ function namedSettings(options: BrokerArguments): string[] {
 
 /** Tells the user who can connect to an address. */
 export function reachHint(host: string): string {
-  if (LOOPBACK.test(host)) return `Only this machine can connect: --host 0.0.0.0 lets others in.`
+  if (LOOPBACK.test(host))
+    return `Only this machine can connect: --host and accessControl let others in.`
   if (ANY_HOSTS.has(host)) return 'Every machine that reaches this one can connect.'
   return `Machines that reach ${host} can connect.`
 }

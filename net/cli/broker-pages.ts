@@ -1,8 +1,8 @@
-import process from 'node:process'
 import type { AdminClient } from '../client/admin/admin-client.ts'
 import { ClientError } from '../client/index.ts'
 import type { BrokerAddress } from '../client/instance/route-cache.ts'
 import { type ClusterScope, isIncomplete, mastersIn, reportIncomplete } from './missing-masters.ts'
+import { printNote } from './terminal.ts'
 
 /** Items of one request. */
 export const PAGE_COUNT = 250
@@ -64,7 +64,7 @@ export async function* brokerPages<Item>(
 function reportFiltered(topic: string | undefined, needsAll: boolean): void {
   const topics = topic === undefined ? 'topics on which' : `${topic}, on which`
   const message = `the broker leaves out the messages of ${topics} the user lacks Get or Sub`
-  if (topic === undefined && !needsAll) process.stderr.write(`${message}\n`)
+  if (topic === undefined && !needsAll) printNote(`${message}`)
   else reportIncomplete(new ClientError('CLIENT_REQUEST_REFUSED', message))
 }
 
@@ -78,7 +78,7 @@ function skip({ brokerName }: BrokerAddress, error: unknown): Page<never> {
 
 /** Says that a list is empty, as far as the brokers have responded. */
 export function printNothing(nothing: string): void {
-  process.stderr.write(`${nothing}${isIncomplete() ? ' on the other brokers' : ''}\n`)
+  printNote(`${nothing}${isIncomplete() ? ' on the other brokers' : ''}`)
 }
 
 /** A list that a command prints. */
@@ -112,5 +112,5 @@ export async function printList<Item>(
     if (leftCount === 0) break
   }
   if (leftCount === count) printNothing(nothing)
-  else if (next !== undefined) process.stderr.write(`more follow: add --after ${next}\n`)
+  else if (next !== undefined) printNote(`more follow: add --after ${next}`)
 }

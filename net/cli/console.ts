@@ -16,6 +16,7 @@ export interface ConsoleArguments {
   readonly port?: number
   readonly late?: number
   readonly readOnly?: boolean
+  readonly accessControl?: string
 }
 
 export async function runConsole(given: ConsoleArguments): Promise<void> {
@@ -27,6 +28,7 @@ export async function runConsole(given: ConsoleArguments): Promise<void> {
       credentials: credentials === NO_CREDENTIALS ? undefined : credentials,
       tls: tls === NO_TLS ? undefined : tls,
       isReadOnly: readOnly,
+      isOpenByChoice: given.accessControl === 'off',
       lateMs: late,
       host,
       hostNames: given.hostName,

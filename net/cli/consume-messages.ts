@@ -19,6 +19,7 @@ import { clusterOptions } from './cluster-options.ts'
 import { warnOfMissingMasters } from './missing-masters.ts'
 import { printLine, printMessage, printRow } from './print-message.ts'
 import { STOP_SIGNALS } from './stop-signals.ts'
+import { printNote } from './terminal.ts'
 import { lightAdvice, WaitNotice } from './wait-notice.ts'
 
 /** Options of `agena consume`. */
@@ -81,7 +82,7 @@ export async function printLiteLags(options: ConsumeArguments): Promise<void> {
   await warnOfMissingMasters(admin)
   const { lags, liteTopicCount } = await admin.topics.liteStatus(options.topic, options.group)
   const rows = lags.length === 0 ? 'none has a lag' : 'name, group and lag of the largest lags'
-  process.stderr.write(`lite topics in ${options.topic}: ${liteTopicCount}; ${rows}\n`)
+  printNote(`lite topics in ${options.topic}: ${liteTopicCount}; ${rows}`)
   for (const lag of lags) {
     if (options.json === true) await printLine(JSON.stringify(lag))
     else await printRow([lag.liteTopic, lag.group, lag.lagCount])

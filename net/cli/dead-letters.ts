@@ -1,6 +1,5 @@
 /** The work of `agena dlq`: reads, resends and purges the unfinished dead letters of groups. */
 
-import process from 'node:process'
 import { counted } from '../../engine/base/printable.ts'
 import { PropertyName } from '../../engine/format/message-const.ts'
 import {
@@ -22,6 +21,7 @@ import { isIncomplete, mastersIn, reportIncomplete } from './missing-masters.ts'
 import { exitWithOutput } from './output-errors.ts'
 import { printLine, printMessage, printRow } from './print-message.ts'
 import { sayWhich } from './skip-message.ts'
+import { printNote } from './terminal.ts'
 
 /** A letter has to match all of these. */
 export interface Selection {
@@ -92,9 +92,7 @@ async function printEach(
   }
   if (count > 0 || isIncomplete()) return
   const which = isNarrowed(options) ? 'such dead letters' : 'dead letters'
-  process.stderr.write(
-    group === undefined ? `no group has ${which}\n` : `${group} has no ${which}\n`,
-  )
+  printNote(group === undefined ? `no group has ${which}` : `${group} has no ${which}`)
 }
 
 /** Sends dead letters again and finishes them. Prints the topic and the new id of each. */
@@ -106,7 +104,7 @@ export async function resendDeadLetters(group: string, options: ResendArguments)
   for (const queue of queues) {
     // A letter that is resent and cannot be finished would be delivered again by the next command.
     if (queue.canFinish) await finishLetters(admin, queue, [])
-    else process.stderr.write(`warning: ${queue.brokerName} keeps dead letters after a resend\n`)
+    else printNote(`warning: ${queue.brokerName} keeps dead letters after a resend`)
   }
   const finisher = new Finisher(admin)
   const wanted = new WantedIds(options)
@@ -156,7 +154,7 @@ export async function purgeDeadLetters(group: string, options: PurgeArguments): 
 }
 
 function summarize(text: string): void {
-  process.stderr.write(`${text}${isIncomplete() ? ', but other brokers may have more' : ''}\n`)
+  printNote(`${text}${isIncomplete() ? ', but other brokers may have more' : ''}`)
 }
 
 function isNarrowed({ id, key, since, until }: Selection): boolean {

@@ -40,6 +40,8 @@ export interface LazyConsoleOptions {
   readonly host?: string | undefined
   /** @default false */
   readonly isReadOnly?: boolean | undefined
+  /** Whether the settings of the brokers say that requests need no user. @default false */
+  readonly isOpenByChoice?: boolean | undefined
   readonly firstPort: number
   readonly logger: Logger
   /** Opens the console's server in a thread. @default in a thread of its own */
@@ -169,8 +171,14 @@ export class LazyConsoleServer implements Beside {
     const { givenTls } = await import('./given-tls.ts')
     const { NO_TLS } = await import('../client/instance/client-tls.ts')
     const tls = givenTls()
-    const { isReadOnly, nameServers, serverTls } = this.#options
-    return { isReadOnly, nameServers, serverTls, ...(tls === NO_TLS ? {} : { tls }) }
+    const { isOpenByChoice, isReadOnly, nameServers, serverTls } = this.#options
+    return {
+      isOpenByChoice,
+      isReadOnly,
+      nameServers,
+      serverTls,
+      ...(tls === NO_TLS ? {} : { tls }),
+    }
   }
 
   async #serveAlone(options: ThreadServerOptions): Promise<void> {

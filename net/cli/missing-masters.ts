@@ -4,6 +4,7 @@ import type { ClusterBroker } from '../client/admin/cluster-brokers.ts'
 import { ClientError } from '../client/message/client-error.ts'
 import { EXIT_FAILURE } from './exit-codes.ts'
 import { reportFailure } from './failure.ts'
+import { printNote } from './terminal.ts'
 
 /** Selects among clusters that share their name servers. Without both, it selects all. */
 export interface ClusterScope {
@@ -70,5 +71,5 @@ async function clustersOf(
 /** Only warns: a missing master need not have the topic or group whose figures are shown. */
 export async function warnOfMissingMasters(admin: AdminClient): Promise<void> {
   const missing = await admin.brokers.missing('masters')
-  if (missing !== undefined) process.stderr.write(`warning: ${missing.message}\n`)
+  if (missing !== undefined) printNote(`warning: ${missing.message}`)
 }

@@ -1,5 +1,4 @@
 /** The work of `agena transaction`: lists undecided transactions, and decides them. */
-import process from 'node:process'
 import { systemClock } from '../../engine/base/real-timers.ts'
 import { KEY_SEPARATOR } from '../../engine/format/message-const.ts'
 import { AdminClient } from '../client/admin/admin-client.ts'
@@ -12,6 +11,7 @@ import { clusterOptions } from './cluster-options.ts'
 import { type ClusterScope, mastersIn } from './missing-masters.ts'
 import { exitWithOutput } from './output-errors.ts'
 import { printLine, printRow } from './print-message.ts'
+import { printNote } from './terminal.ts'
 
 /** Options of `agena transaction list`. */
 export interface OpenTransactionArguments extends ClusterScope {
@@ -56,7 +56,7 @@ export async function decideTransactions(
     if (outcomes.has(DecisionOutcome.DECIDED)) {
       await printLine(`${msgId} ${isCommit ? 'committed' : 'rolled back'}`)
     } else if (outcomes.has(DecisionOutcome.DECIDED_BEFORE)) {
-      process.stderr.write(`${msgId} was decided before: nothing has changed\n`)
+      printNote(`${msgId} was decided before: nothing has changed`)
     } else unknown.push(msgId)
   }
   if (unknown.length === 0) return

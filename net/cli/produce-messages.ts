@@ -12,6 +12,7 @@ import { EXIT_INTERRUPTED } from './exit-codes.ts'
 import { inputLines } from './input-lines.ts'
 import { showProgress } from './progress.ts'
 import { type Place, SendTally } from './send-tally.ts'
+import { printNote, printText } from './terminal.ts'
 
 /** Options of `agena produce`. */
 export interface ProduceArguments {
@@ -51,13 +52,13 @@ const PERCENT = 100
 export async function produceMessages(options: ProduceArguments): Promise<void> {
   const tally = new SendTally()
   const isInterrupted = await sendAll(options, tally)
-  const sent = `sent ${counted(tally.sentCount, 'message')} to ${options.topic}${tally.warnings()}`
+  const sent = `sent ${counted(tally.sentCount, 'message')} to ${options.topic}`
   const failure = tally.firstFailure
   if (failure !== undefined) {
-    process.stderr.write(`${sent}${tally.progress()}\n`)
+    printNote(`${sent}${tally.progress()}`)
     throw failureAt(failure.place.name, failure.error)
   }
-  process.stderr.write(isInterrupted ? `interrupted: ${sent}${tally.progress()}\n` : `${sent}\n`)
+  printNote(isInterrupted ? `interrupted: ${sent}${tally.progress()}` : sent)
   // An unfinished read of the input would keep the process alive.
   if (isInterrupted) process.exit(EXIT_INTERRUPTED)
 }
@@ -130,8 +131,8 @@ class Sending {
     this.#tally.begin(place)
     try {
       const result = await this.#producer.send(messageOf(this.#options, body), { shardingKey })
-      this.#tally.succeed(result.status)
-      if (json === true) process.stdout.write(`${receiptLine(result)}\n`)
+      this.#tally.succeed()
+      if (json === true) printText(`${receiptLine(result)}\n`)
     } catch (error) {
       this.#tally.fail(place, error)
     }

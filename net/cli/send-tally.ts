@@ -1,5 +1,3 @@
-import type { SendStatus } from '../client/index.ts'
-
 /** The number of a message in the input, and its name for people: `line 17`. */
 export interface Place {
   readonly number: number
@@ -17,16 +15,13 @@ export class SendTally {
   /** The last message whose send has begun. */
   #last: Place | undefined
   readonly #failures: Failure[] = []
-  /** Numbers of messages that are stored, but not flushed or replicated in time. */
-  readonly #delayed = new Map<SendStatus, number>()
 
   begin(place: Place): void {
     this.#last = place
   }
 
-  succeed(status: SendStatus): void {
+  succeed(): void {
     this.sentCount += 1
-    if (status !== 'SEND_OK') this.#delayed.set(status, (this.#delayed.get(status) ?? 0) + 1)
   }
 
   fail(place: Place, error: unknown): void {
@@ -36,12 +31,6 @@ export class SendTally {
 
   get firstFailure(): Failure | undefined {
     return this.#failures[0]
-  }
-
-  /** ` (2 of them FLUSH_DISK_TIMEOUT)`, or nothing. */
-  warnings(): string {
-    const counts = [...this.#delayed].map(([status, count]) => `${count} of them ${status}`)
-    return counts.length === 0 ? '' : ` (${counts.join(', ')})`
   }
 
   /** `, all up to line 48 but 17, 20-22`: the lines to continue with. */

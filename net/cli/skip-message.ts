@@ -1,6 +1,5 @@
 /** The work of `agena dlq skip`: makes a dead letter of the message that blocks a queue. */
 
-import process from 'node:process'
 import { CommanderError } from 'commander'
 import { lightNameOf } from '../../engine/format/light-names.ts'
 import { isRefusal } from '../client/admin/admin-calls.ts'
@@ -10,6 +9,7 @@ import { ResponseCode } from '../protocol/response-code.ts'
 import { MASTER_ID } from '../protocol/topic-route.ts'
 import { clusterOptions } from './cluster-options.ts'
 import { printRow } from './print-message.ts'
+import { printNote } from './terminal.ts'
 
 /** Options of `agena dlq skip`. */
 export interface SkipArguments {
@@ -47,7 +47,7 @@ export async function skipToDeadLetters(group: string, options: SkipArguments): 
   if (!isDryRun) await skipMessage(admin, broker, { ...header, offset: next.offset })
   await printRow([broker.brokerName, liteTopic ?? header.queueId, next.offset, next.msgId])
   const verb = isDryRun ? 'would become' : 'is now'
-  process.stderr.write(`this message ${verb} a dead letter of ${group}\n`)
+  printNote(`this message ${verb} a dead letter of ${group}`)
 }
 
 /** @throws {ClientError} `CLIENT_BROKER_NOT_FOUND` when a broker in question has none */
@@ -75,6 +75,6 @@ function isNotThere(error: unknown): boolean {
 }
 
 export function sayWhich(choices: string): CommanderError {
-  process.stderr.write(`error: say which: ${choices}\n`)
+  printNote(`error: say which: ${choices}`)
   return new CommanderError(1, 'agena.dlq.which', `say which: ${choices}`)
 }

@@ -1,6 +1,4 @@
-import process from 'node:process'
 import { describeError } from '../../engine/base/errors.ts'
-import { printableLine } from '../../engine/base/printable.ts'
 import { isLightName } from '../../engine/format/light-names.ts'
 import {
   ClientError,
@@ -10,6 +8,7 @@ import {
 } from '../client/index.ts'
 import { credentialsAdvice } from './cluster-options.ts'
 import { tlsAdvice } from './given-tls.ts'
+import { printNote } from './terminal.ts'
 
 interface Awaited {
   readonly namesrv: string
@@ -104,12 +103,12 @@ export class WaitNotice {
     if (advice !== undefined) this.#rejection ??= `${message}: ${advice}`
     if (this.#rejection !== undefined || message === this.#warning) return
     this.#warning = message
-    process.stderr.write(`agena: ${printableLine(message.trim().replace(/\s*\n\s*/g, ' '))}\n`)
+    printNote(`agena: ${message.trim().replace(/\s*\n\s*/g, ' ')}`)
   }
 
   #say(what: string): void {
     if (what === this.#said) return
     this.#said = what
-    process.stderr.write(`waiting for ${what}\n`)
+    printNote(`waiting for ${what}`)
   }
 }

@@ -1,5 +1,4 @@
 /** The work of `agena timer`: lists messages that wait for their delivery, and cancels them. */
-import process from 'node:process'
 import { CommanderError } from 'commander'
 import { counted } from '../../engine/base/printable.ts'
 import { KEY_SEPARATOR } from '../../engine/format/message-const.ts'
@@ -13,6 +12,7 @@ import { clusterOptions } from './cluster-options.ts'
 import { type ClusterScope, mastersIn } from './missing-masters.ts'
 import { exitWithOutput } from './output-errors.ts'
 import { printLine, printRow } from './print-message.ts'
+import { printNote } from './terminal.ts'
 
 /** Options that select messages. */
 interface Selection extends ClusterScope {
@@ -81,12 +81,12 @@ async function cancelEach(
     }
     if (outcomes.has(CancelOutcome.CANCELLED)) {
       // The broker describes only the messages that the user may read.
-      if (!isPrinted) process.stderr.write(`${msgId} is cancelled\n`)
+      if (!isPrinted) printNote(`${msgId} is cancelled`)
       continue
     }
     if (outcomes.has(CancelOutcome.DELIVERED)) failures.push(`${msgId} is delivered already`)
     else if (outcomes.has(CancelOutcome.CANCELLED_BEFORE)) {
-      process.stderr.write(`${msgId} was cancelled before\n`)
+      printNote(`${msgId} was cancelled before`)
     } else failures.push(`no message waits with the id ${msgId}`)
   }
   if (failures.length > 0) throw new ClientError('CLIENT_OPTION_INVALID', failures.join('; '))
@@ -108,7 +108,7 @@ async function cancelAll(admin: AdminClient, options: Selection): Promise<void> 
     }
   }
   const rest = deliveredCount === 0 ? '' : `; ${deliveredCount} were delivered meanwhile`
-  process.stderr.write(`cancelled ${counted(cancelledCount, 'message')}${rest}\n`)
+  printNote(`cancelled ${counted(cancelledCount, 'message')}${rest}`)
 }
 
 async function countOnly(admin: AdminClient, options: Selection): Promise<void> {
@@ -122,7 +122,7 @@ async function countOnly(admin: AdminClient, options: Selection): Promise<void> 
 
 /** Prints a message, and ends the command as wrong arguments do. */
 function usageError(message: string): CommanderError {
-  process.stderr.write(`${message}\n`)
+  printNote(message)
   return new CommanderError(1, 'agena.timer.which', message)
 }
 

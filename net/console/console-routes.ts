@@ -77,6 +77,8 @@ const HARMLESS: ReadonlySet<string> = new Set(['preview-move', 'preview-skip', '
 export interface BesideServerOptions extends ConsoleOptions {
   /** The settings of the server, which may take encrypted connections only. */
   readonly serverTls: TlsOptions
+  /** Whether these say that requests need no user. @default false */
+  readonly isOpenByChoice?: boolean | undefined
 }
 
 /** For the thread beside a broker, with which the console ends. */
@@ -118,7 +120,10 @@ export async function guardBeside(
     if (lendsCertificate(given) && !(await sessions.needsUser())) {
       throw new ConsoleError('CONSOLE_EXPOSED', CERTIFICATE_LENT)
     }
-    await checkExposed({ ...given, host }, sessions, '--console-read-only')
+    await checkExposed({ ...given, host }, sessions, {
+      readOnly: '--console-read-only',
+      open: '--set accessControl=off',
+    })
   } finally {
     await sessions.close()
   }

@@ -13,6 +13,8 @@ export interface ConsoleServerOptions extends ConsoleOptions {
   readonly portTryCount?: number
   /** Names of the console behind a reverse proxy. @default none */
   readonly hostNames?: readonly string[] | undefined
+  /** Whether other hosts may read without signing in. @default false */
+  readonly isOpenByChoice?: boolean | undefined
   readonly logger: Logger
 }
 

@@ -3,8 +3,8 @@ import { AgenaError } from '../../engine/base/errors.ts'
 /** Codes of {@link ConsoleError}. */
 export type ConsoleErrorCode =
   /**
-   * The console would let everybody in the network change the cluster, or bypass mutual TLS. Enable
-   * access control and let each user sign in, or do what the message says.
+   * The console would let everybody in the network read or change the cluster, or bypass mutual
+   * TLS. Enable access control and let each user sign in, or do what the message says.
    */
   'CONSOLE_EXPOSED'
 

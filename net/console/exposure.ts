@@ -8,6 +8,7 @@ import type { ClusterOptions } from './workspace.ts'
 interface Exposure extends Pick<ClusterOptions, 'credentials'> {
   readonly host: string
   readonly isReadOnly?: boolean | undefined
+  readonly isOpenByChoice?: boolean | undefined
 }
 
 const PLAIN_HTTP = {
@@ -26,15 +27,19 @@ export const CERTIFICATE_LENT =
  * @throws {ConsoleError} `CONSOLE_EXPOSED`
  */
 export async function checkExposed(
-  { credentials, host, isReadOnly }: Exposure,
+  { credentials, host, isOpenByChoice, isReadOnly }: Exposure,
   sessions: Sessions,
-  readOnlyFlag = '--read-only',
+  flags = { readOnly: '--read-only', open: '--access-control off' },
 ): Promise<void> {
-  if (isLoopback(host) || isReadOnly === true) return
+  if (isLoopback(host) || (isReadOnly === true && isOpenByChoice === true)) return
   if (credentials === undefined && (await sessions.needsUser())) return
   const who = credentials === undefined ? 'without a password' : `as ${credentials.accessKey}`
+  const [risk, choice] =
+    isReadOnly === true
+      ? ['read all messages', flags.open]
+      : ['change the cluster', flags.readOnly + (isOpenByChoice ? '' : ` and ${flags.open}`)]
   const message =
-    `anyone who can reach ${host} could change the cluster ${who}: use ${readOnlyFlag}, ` +
+    `anyone who can reach ${host} could ${risk} ${who}: use ${choice}, ` +
     'or enable access control and let each user sign in'
   throw new ConsoleError('CONSOLE_EXPOSED', message)
 }

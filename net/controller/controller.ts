@@ -15,7 +15,7 @@ import {
   Refusal,
   replaceMaster,
 } from './group-rules.ts'
-import type { GroupState } from './group-state.ts'
+import { type GroupState, withDefaultMin } from './group-state.ts'
 import { type GroupStore, NO_REVISION } from './group-store.ts'
 import { type Heartbeat, LiveBrokers } from './live-brokers.ts'
 import { addressOf, roleNotice } from './role-answers.ts'
@@ -108,7 +108,8 @@ export class Controller extends Lifecycle {
   async change(brokerName: string, decide: Decide): Promise<GroupState | Refusal> {
     for (let tries = 0; tries < TRIES_MAX; tries += 1) {
       const stored = await this.#store.read(brokerName)
-      const next = decide(stored?.state, this.#brokers.of(brokerName))
+      const decided = decide(stored?.state, this.#brokers.of(brokerName))
+      const next = decided instanceof Refusal ? decided : withDefaultMin(stored?.state, decided)
       const isWritten =
         next instanceof Refusal ||
         next === stored?.state ||

@@ -10,7 +10,7 @@
  */
 import { MIB } from '../../engine/base/units.ts'
 import { ResponseCode } from '../protocol/response-code.ts'
-import { FIRST_BROKER_ID, type FormerSet, type GroupState } from './group-state.ts'
+import { defaultMinOf, FIRST_BROKER_ID, type FormerSet, type GroupState } from './group-state.ts'
 
 /** A replica builds this much of its log within a fraction of a second. */
 const BACKLOG_STEP_BYTES = 64 * MIB
@@ -284,9 +284,9 @@ export function replaceMaster(state: GroupState, live: Candidates): GroupState |
  * The set without a broker that is gone. With fewer copies than `min`, the next loss could be one
  * too many: then it stays in.
  */
-function setWithout({ set, min }: GroupState, gone: number | undefined): readonly number[] {
-  const others = set.filter((id) => id !== gone)
-  return others.length >= min ? others : set
+function setWithout(state: GroupState, gone: number | undefined): readonly number[] {
+  const others = state.set.filter((id) => id !== gone)
+  return others.length >= Math.max(state.min, defaultMinOf(state)) ? others : state.set
 }
 
 /** A request for an election. */

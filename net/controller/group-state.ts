@@ -1,6 +1,15 @@
 /** The state that the controller keeps for a group: the brokers of one name. */
 import type { JsonShape } from '../protocol/json-shape.ts'
-import { int32, int64, list, numberMap, object, optional, text } from '../protocol/json-shape.ts'
+import {
+  boolean,
+  int32,
+  int64,
+  list,
+  numberMap,
+  object,
+  optional,
+  text,
+} from '../protocol/json-shape.ts'
 
 /** Stored as JSON in one key for each group. */
 export interface GroupState {
@@ -20,6 +29,8 @@ export interface GroupState {
   readonly adopted?: FormerSet | undefined
   /** Copies that an acknowledged message must have (`minInSyncReplicas`). */
   readonly min: number
+  /** @internal Whether three brokers have been in sync together, and the group still has three. */
+  readonly hasHadThree?: boolean | undefined
   /** The id for the next new broker. */
   readonly next: number
   /** All brokers by id. */
@@ -55,9 +66,31 @@ export const GroupState: JsonShape<GroupState> = object({
   forcedEpoch: optional(int32),
   adopted: optional(FormerSet),
   min: int32,
+  hasHadThree: optional(boolean),
   next: int64,
   brokers: numberMap(GroupMember),
 })
 
 /** The id of the first broker of a group (Java: FIRST_BROKER_CONTROLLER_ID). */
 export const FIRST_BROKER_ID = 1
+
+/** A group of this size can lose a broker, and still keep two copies. */
+const REDUNDANT_COUNT = 3
+
+/** @internal The default of `minInSyncReplicas`. */
+export function defaultMinOf({
+  hasHadThree,
+  set,
+}: Pick<GroupState, 'hasHadThree' | 'set'>): number {
+  return hasHadThree === true || set.length >= REDUNDANT_COUNT ? REDUNDANT_COUNT - 1 : 1
+}
+
+/** @internal A changed state that keeps {@link defaultMinOf}, unless brokers were removed. */
+export function withDefaultMin(before: GroupState | undefined, after: GroupState): GroupState {
+  if (after === before) return after
+  const { hasHadThree: _, ...rest } = after
+  const hasHadThree =
+    [before, after, after.adopted].some((one) => one !== undefined && defaultMinOf(one) > 1) &&
+    after.brokers.size >= REDUNDANT_COUNT
+  return hasHadThree ? { ...rest, hasHadThree } : rest
+}

@@ -3,11 +3,14 @@
  * of the controller are (group-rules.ts), so that a model can run both together.
  */
 import { ResponseCode } from '../protocol/response-code.ts'
-import type { GroupState } from './group-state.ts'
+import { defaultMinOf, type GroupState } from './group-state.ts'
 import { type LogEpochs, sharedEnd } from './log-epochs.ts'
 
 /** The part of a group's state that its brokers are told. */
-export type GroupNews = Pick<GroupState, 'epoch' | 'master' | 'set' | 'setEpoch'>
+export interface GroupNews extends Pick<GroupState, 'epoch' | 'master' | 'set' | 'setEpoch'> {
+  /** @internal See `defaultMinOf`. Not every controller tells it, nor every response. */
+  readonly defaultMin?: number | undefined
+}
 
 /** A broker's knowledge of its group. */
 export interface GroupView extends GroupNews {
@@ -31,10 +34,13 @@ export function newView(self: number): GroupView {
 }
 
 /** Takes in news; returns the same view for old ones. */
-export function hear(view: GroupView, { epoch, master, set, setEpoch }: GroupNews): GroupView {
+export function hear(view: GroupView, news: GroupNews): GroupView {
+  const { epoch, master, set, setEpoch } = news
   const isNew = epoch > view.epoch || (epoch === view.epoch && setEpoch > view.setEpoch)
+  if (!isNew) return view
+  const defaultMin = news.defaultMin ?? Math.max(view.defaultMin ?? 1, defaultMinOf({ set }))
   // A request names the set's epoch, so the controller refuses the earlier ones from now on.
-  return isNew ? { self: view.self, epoch, master, set, setEpoch, asked: new Map() } : view
+  return { self: view.self, epoch, master, set, setEpoch, defaultMin, asked: new Map() }
 }
 
 /**

@@ -5,7 +5,7 @@ import { encodeBody } from '../protocol/json-shape.ts'
 import { RequestCode } from '../protocol/request-code.ts'
 import type { RemotingCommand } from '../remoting/remoting-command.ts'
 import { createRequest, markOneway } from '../remoting/remoting-command.ts'
-import type { GroupState } from './group-state.ts'
+import { defaultMinOf, type GroupState } from './group-state.ts'
 import type { GroupNews } from './replica-rules.ts'
 
 /** The address of a broker; undefined for an unknown one. */
@@ -20,6 +20,7 @@ export function masterFields(state: GroupState): HeaderInput<typeof MasterHeader
     masterAddress: addressOf(state, state.master),
     masterEpoch: state.epoch,
     syncStateSetEpoch: state.setEpoch,
+    defaultMinInSync: defaultMinOf(state),
   }
 }
 

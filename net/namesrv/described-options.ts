@@ -17,11 +17,20 @@ export interface DescribedNameServerOptions extends Options {
   /** IP addresses and networks of the load balancers that may name their clients with the PROXY protocol. Each can claim any address.
    *  @default [] */
   readonly proxyProtocolHosts?: Options['proxyProtocolHosts']
+  /** With `enforce`, only brokers and users that authenticate, and listed hosts, may register or change anything. `report` logs what it would reject. Beyond loopback, `off` has to be set explicitly.
+   *  @default off, enforce with `brokerAllowedHosts` */
+  readonly accessControl?: Options['accessControl']
+  /** The brokers' setting of this name, with which they authenticate.
+   *  @default { accessKey: '', secretKey: '' } */
+  readonly innerClientCredentials?: Options['innerClientCredentials']
+  /** IP addresses and networks of brokers and admin tools that need not authenticate. With this list, all others have to.
+   *  @default [] */
+  readonly brokerAllowedHosts?: Options['brokerAllowedHosts']
   /** Closes a connection after this time without traffic, in milliseconds.
    *  @default 120000 */
   readonly idleMs?: Options['idleMs']
   /** File of the KV configs, read at start and written with every change.
-   *  @default none: they are in memory only */
+   *  @default `namesrv/kvConfig.json` in the user's home; in a program, none */
   readonly kvConfigPath?: Options['kvConfigPath']
   /** File to write all settings to when a request changes one, instead of `configFile`.
    *  @default none */

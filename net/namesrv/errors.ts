@@ -10,6 +10,11 @@ export type NameServerErrorCode =
   | 'NAMESRV_OPTION_INVALID'
   /** No request may change this setting. Change it in the file, and restart the server. */
   | 'NAMESRV_OPTION_PROTECTED'
+  /**
+   * The name server would be open to anyone, but no setting asks for that. Protect it, or set
+   * `accessControl=off`.
+   */
+  | 'NAMESRV_UNPROTECTED'
   /** The file of the KV configs cannot be read, or is invalid. Correct or restore it. */
   | 'NAMESRV_KV_CONFIG_UNREADABLE'
   /**
@@ -27,6 +32,7 @@ export type NameServerErrorCode =
 const RESPONSE_CODES: Readonly<Record<NameServerErrorCode, ResponseCode>> = Object.freeze({
   NAMESRV_OPTION_INVALID: ResponseCode.INVALID_PARAMETER,
   NAMESRV_OPTION_PROTECTED: ResponseCode.NO_PERMISSION,
+  NAMESRV_UNPROTECTED: ResponseCode.INVALID_PARAMETER,
   NAMESRV_KV_CONFIG_UNREADABLE: ResponseCode.SYSTEM_ERROR,
   NAMESRV_CHANGE_NOT_SAVED: ResponseCode.SYSTEM_ERROR,
   NAMESRV_BROKER_EXPIRED: ResponseCode.SYSTEM_ERROR,

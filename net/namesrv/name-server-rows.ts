@@ -1,4 +1,13 @@
-import { addressRanges, flag, logFormat, logLevel, oneOf, port } from '../settings/kinds.ts'
+import { NO_CREDENTIALS } from '../protocol/request-signature.ts'
+import {
+  account,
+  addressRanges,
+  flag,
+  logFormat,
+  logLevel,
+  oneOf,
+  port,
+} from '../settings/kinds.ts'
 import { fixed, live } from '../settings/rows.ts'
 import {
   expectedGroups,
@@ -23,10 +32,24 @@ export const NAME_SERVER_ROWS = {
   /** IP addresses and networks of the load balancers that may name their clients with the PROXY
    *  protocol. Each can claim any address. */
   proxyProtocolHosts: live(addressRanges, []),
+  /** With `enforce`, only brokers and users that authenticate, and listed hosts, may register or
+   *  change anything. `report` logs what it would reject. Beyond loopback, `off` has to be set
+   *  explicitly.
+   *  @default off, enforce with `brokerAllowedHosts` */
+  accessControl: live(oneOf('off', 'report', 'enforce'), undefined),
+  /** The brokers' setting of this name, with which they authenticate. */
+  innerClientCredentials: live(
+    { ...account('accessKey', 'secretKey'), isPassword: true },
+    NO_CREDENTIALS,
+    'innerClientAuthenticationCredentials',
+  ),
+  /** IP addresses and networks of brokers and admin tools that need not authenticate. With this
+   *  list, all others have to. */
+  brokerAllowedHosts: live(addressRanges, []),
   /** Closes a connection after this time without traffic, in milliseconds. */
   idleMs: fixed(seconds, 120_000, 'serverChannelMaxIdleTimeSeconds'),
   /** File of the KV configs, read at start and written with every change.
-   *  @default none: they are in memory only */
+   *  @default `namesrv/kvConfig.json` in the user's home; in a program, none */
   kvConfigPath: fixed(text, undefined),
   /** File to write all settings to when a request changes one, instead of `configFile`. */
   configStorePath: fixed(text, undefined),

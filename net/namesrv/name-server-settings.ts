@@ -5,7 +5,7 @@ import { SerialTasks } from '../../engine/base/serial-tasks.ts'
 import { formatJavaProperties, type JavaProperty } from '../protocol/java-properties.ts'
 import { editPropertiesFile } from '../protocol/properties-edit.ts'
 import { shownValue } from '../protocol/secrets.ts'
-import { SECURITY_DEMANDS } from '../remoting/security-settings.ts'
+import { ACCESS_SWITCHES, SECURITY_DEMANDS } from '../remoting/security-settings.ts'
 import { checkTlsOptions } from '../remoting/tls/tls-options.ts'
 import { TLS_SETTINGS } from '../remoting/tls/tls-settings.ts'
 import { type Environment, readVariables } from '../settings/environment.ts'
@@ -18,6 +18,7 @@ import {
   SavedSettings,
 } from '../settings/saved-settings.ts'
 import { SettingTable, type Values } from '../settings/setting-table.ts'
+import { checkProtection } from './access-rules.ts'
 import { NameServerError } from './errors.ts'
 import { resolveEtcdOptions } from './etcd-options.ts'
 import {
@@ -62,7 +63,7 @@ export interface IgnoredProperty extends JavaProperty {
  * The options in a properties file of Java's name server, and the properties without effect here.
  * @param path of the file, for errors
  * @throws {NameServerError} `NAMESRV_OPTION_INVALID` with the line of a bad value, or of a setting
- *   for access control, which name servers do not have
+ *   for RocketMQ's access control, which name servers do not have
  */
 export function readNameServerProperties(
   properties: readonly JavaProperty[],
@@ -75,7 +76,7 @@ export function readNameServerProperties(
   const ignored: IgnoredProperty[] = []
   const place = path === undefined ? 'line' : `${path} line`
   for (const property of properties) {
-    if (SETTINGS.gather(options, property, `${place} ${property.line}`)) continue
+    if (gather(options, property, `${place} ${property.line}`)) continue
     if (isJavaDefault(property, properties)) continue
     const isKnown = JAVA_ONLY_KEYS.has(property.key)
     const hint = isKnown ? (HINTS.get(property.key) ?? '') : didYouMean(property.key, JAVA_KEYS)
@@ -97,7 +98,7 @@ export function withVariables(
   const read = readVariables(environment, keys, invalid)
   const warnings = [...read.warnings]
   for (const variable of read.variables) {
-    if (SETTINGS.gather(gathered, variable, variable.name)) continue
+    if (gather(gathered, variable, variable.name)) continue
     warnings.push(`${variable.name} has no effect here${HINTS.get(variable.key) ?? ''}`)
   }
   return { options: gathered, warnings }
@@ -114,13 +115,25 @@ export function withOverrides(
   const gathered = { ...options } as Values
   for (const override of overrides) {
     const [key = '', ...value] = override.split('=')
-    if (SETTINGS.gather(gathered, { key, value: value.join('=') }, '--set')) continue
+    if (gather(gathered, { key, value: value.join('=') }, '--set')) continue
     const why = JAVA_ONLY_KEYS.has(key)
       ? `it has no effect here${HINTS.get(key) ?? ''}`
       : `there is no such setting${didYouMean(key, [...JAVA_KEYS, ...TLS_SETTINGS.keys()])}`
     throw invalid(`--set ${key}: ${why}`)
   }
   return gathered
+}
+
+/** As `SettingTable.gather`. A switch of RocketMQ that is `false` means `accessControl=off`. */
+function gather(
+  values: Values,
+  property: Pick<JavaProperty, 'key' | 'value'>,
+  where: string,
+): boolean {
+  if (SETTINGS.gather(values, property, where)) return true
+  if (!ACCESS_SWITCHES.some((key) => key === property.key)) return false
+  values['accessControl'] ??= 'off'
+  return true
 }
 
 /**
@@ -171,7 +184,8 @@ export class NameServerSettings {
   }
 
   /**
-   * Applies the settings that are saved in these stores of brokers, and saves changes there.
+   * Applies the settings that are saved in these folders, such as stores of brokers, and
+   * saves changes there.
    * @throws {NameServerError} `NAMESRV_OPTION_INVALID` for corrupt or invalid ones
    */
   keepIn(roots: readonly string[]): Promise<void> {
@@ -203,6 +217,7 @@ export class NameServerSettings {
       const protectedKeys = [...ALWAYS_PROTECTED, ...this.#config.configBlackList]
       const changes = SETTINGS.readChanges(properties, this.#config, protectedKeys)
       const config = Object.freeze({ ...this.#config, ...changes })
+      checkProtection(config, this.#config)
       await save(config, properties, this.#saved)
       this.#apply(config)
       const isInFile = (config.configStorePath ?? config.configFile) !== undefined
@@ -219,7 +234,9 @@ export class NameServerSettings {
     return this.#changes.run(async () => {
       const fixed = Object.keys(options).find((name) => !SETTINGS.byOption.get(name)?.isLive)
       if (fixed !== undefined) throw SETTINGS.startOnly(fixed)
-      this.#apply(parseNameServerOptions({ ...this.#config, ...options }))
+      const config = parseNameServerOptions({ ...this.#config, ...options })
+      checkProtection(config, this.#config)
+      this.#apply(config)
     })
   }
 

@@ -18,10 +18,12 @@ import { RemotingServer } from '../remoting/remoting-server.ts'
 import type { RequestRoutes } from '../remoting/request-routes.ts'
 import { loadTls } from '../remoting/tls/load-tls.ts'
 import type { OpenTls, ServerTls } from '../remoting/tls/server-tls.ts'
+import { type AccessRules, checkProtection, isEnforced } from './access-rules.ts'
 import { NameServerError } from './errors.ts'
 import { localChecks } from './health-request.ts'
 import { KvConfigs } from './kv-configs.ts'
 import type { NameServerContext } from './name-server-context.ts'
+import { NameServerGuard } from './name-server-guard.ts'
 import type { NameServerConfig, NameServerOptions } from './name-server-options.ts'
 import { NameServerSettings, parseNameServerOptions } from './name-server-settings.ts'
 import type { OpenEtcd } from './open-etcd.ts'
@@ -40,12 +42,13 @@ interface Resources {
 
 /**
  * Tells clients which brokers have which topics. Several name servers know nothing of each other:
- * every broker registers with all of them. Only the KV configs survive a restart.
+ * every broker registers with all of them. Routes do not survive a restart.
  */
 export class NameServer extends Lifecycle {
   /** @internal Replaced to follow the setting of a broker in the same process. */
   proxyHosts = (): readonly string[] => this.config.proxyProtocolHosts
   readonly #context: NameServerContext
+  readonly #guard: NameServerGuard
   readonly #client: RemotingClient
   readonly #startedMs = performance.now()
   /** The first has the main port. */
@@ -55,11 +58,13 @@ export class NameServer extends Lifecycle {
 
   /**
    * Reads the KV configs, listens, and resolves when requests are answered.
-   * @throws {NameServerError} `NAMESRV_OPTION_INVALID`, `NAMESRV_KV_CONFIG_UNREADABLE`
+   * @throws {NameServerError} `NAMESRV_OPTION_INVALID`, `NAMESRV_UNPROTECTED`,
+   *   `NAMESRV_KV_CONFIG_UNREADABLE`
    * @throws {RemotingError} `REMOTING_LISTEN_FAILED`, `REMOTING_TLS_INVALID`
    */
   static async start(options: NameServerOptions = {}): Promise<NameServer> {
     const config = parseNameServerOptions(options)
+    checkProtection(config)
     const kvConfigs = await KvConfigs.open(config.kvConfigPath)
     const tls = await loadTls(config.tls, config.logger)
     let etcd: OpenEtcd | undefined
@@ -101,6 +106,7 @@ export class NameServer extends Lifecycle {
       departed: (departure, why) => this.#departed(departure, why),
       announce: (change) => this.#announce(change),
     }
+    this.#guard = new NameServerGuard(this.#context)
   }
 
   /** The port it listens on. */
@@ -126,6 +132,11 @@ export class NameServer extends Lifecycle {
   /** @internal */
   get settings(): NameServerSettings {
     return this.#context.settings
+  }
+
+  /** @internal Follows the settings of the brokers of the same command. */
+  followRules(rules: () => AccessRules): void {
+    this.#guard.rules = rules
   }
 
   /** @internal See `KvConfigs.copyTo`. */
@@ -179,7 +190,7 @@ export class NameServer extends Lifecycle {
 
   async #listen(tls: ServerTls | undefined): Promise<void> {
     const { host, port, listeners = [], idleMs, logger } = this.#context.settings.current
-    const handlers = nameServerHandlers(this.#context)
+    const handlers = nameServerHandlers(this.#context, this.#guard)
     const routes: RequestRoutes = {
       route: (code) => handlers.get(code),
       reservedCodes: CLUSTER_REQUESTS,
@@ -212,16 +223,15 @@ export class NameServer extends Lifecycle {
     this.#warnIfExposed()
   }
 
-  /** A name server has no users, so only client certificates protect it. */
   #warnIfExposed(): void {
     const { host, logger, tls } = this.#context.settings.current
-    if (isMutualTls(tls)) return
+    if (isMutualTls(tls) || isEnforced(this.config)) return
     const port = {
       name: 'the name server',
       host,
       port: this.port,
       risk: 'change routes and settings',
-      remedy: 'require mutual TLS, or restrict it with a firewall',
+      remedy: 'set accessControl=enforce, or require mutual TLS',
     }
     for (const warning of exposureWarnings([port])) logger.warn(warning)
   }

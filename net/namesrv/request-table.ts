@@ -18,6 +18,7 @@ import {
   putKvConfig,
 } from './kv-config-requests.ts'
 import type { NameServerContext, NameServerHandler } from './name-server-context.ts'
+import type { NameServerGuard } from './name-server-guard.ts'
 import {
   getBrokerClusterInfo,
   getBrokerMemberGroup,
@@ -67,6 +68,28 @@ export const NAME_SERVER_HANDLERS: ReadonlyMap<number, NameServerHandler> = new 
   [RequestCode.FORGET_MISSING_BROKERS, forgetMissingBrokers],
 ])
 
+/** The requests that change nothing. All others need a permission. */
+const READS: ReadonlySet<number> = new Set([
+  RequestCode.GET_KV_CONFIG,
+  RequestCode.GET_KVLIST_BY_NAMESPACE,
+  RequestCode.GET_ROUTEINFO_BY_TOPIC,
+  RequestCode.GET_BROKER_CLUSTER_INFO,
+  RequestCode.GET_BROKER_MEMBER_GROUP,
+  RequestCode.GET_ALL_TOPIC_LIST_FROM_NAMESERVER,
+  RequestCode.GET_TOPICS_BY_CLUSTER,
+  RequestCode.GET_SYSTEM_TOPIC_LIST_FROM_NS,
+  RequestCode.GET_UNIT_TOPIC_LIST,
+  RequestCode.GET_HAS_UNIT_SUB_TOPIC_LIST,
+  RequestCode.GET_HAS_UNIT_SUB_UNUNIT_TOPIC_LIST,
+  RequestCode.GET_NAMESRV_CONFIG,
+  RequestCode.GET_HEALTH,
+  RequestCode.GET_CONTROLLER_CONFIG,
+  RequestCode.CONTROLLER_GET_METADATA_INFO,
+  RequestCode.CONTROLLER_GET_NEXT_BROKER_ID,
+  RequestCode.CONTROLLER_GET_REPLICA_INFO,
+  RequestCode.CONTROLLER_GET_SYNC_STATE_DATA,
+])
+
 function byController(handler: ControllerHandler): NameServerHandler {
   return ({ controller }, request, connection) => {
     if (controller !== undefined) return handler(controller, request, connection)
@@ -78,14 +101,18 @@ function byController(handler: ControllerHandler): NameServerHandler {
 /** The handlers, bound to one name server. */
 export function nameServerHandlers(
   context: NameServerContext,
+  guard: NameServerGuard,
 ): ReadonlyMap<number, RequestHandler> {
   return new Map(
-    [...NAME_SERVER_HANDLERS].map(([code, handler]): [number, RequestHandler] => [
-      code,
-      (request, connection) => {
-        checkRequestBody(request)
-        return handler(context, request, connection)
-      },
-    ]),
+    [...NAME_SERVER_HANDLERS].map(([code, unguarded]): [number, RequestHandler] => {
+      const handler = READS.has(code) ? unguarded : guard.around(unguarded)
+      return [
+        code,
+        (request, connection) => {
+          checkRequestBody(request)
+          return handler(context, request, connection)
+        },
+      ]
+    }),
   )
 }

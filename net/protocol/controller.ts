@@ -32,6 +32,8 @@ export const MasterHeader = {
   masterAddress: optional('string'),
   masterEpoch: optional('int32'),
   syncStateSetEpoch: optional('int32'),
+  /** Only from Agena: `minInSyncReplicas` for brokers that do not set it. */
+  defaultMinInSync: optional('int32'),
 } as const
 
 /** Java: AlterSyncStateSetRequestHeader. The body is the wanted {@link SyncStateSet}. */

@@ -200,6 +200,7 @@ export const RequestCode = {
   FINISH_DEAD_LETTERS: 30042,
   GET_GROUP_HISTORY: 30045,
   NOTIFY_ROUTE_CHANGED: 30050,
+  CHECK_PERMISSION: 30060,
 } as const
 
 export type RequestCode = (typeof RequestCode)[keyof typeof RequestCode]

@@ -9,6 +9,8 @@ import type { RemotingCommand } from '../remoting/remoting-command.ts'
 export const ACCESS_KEY = 'AccessKey'
 export const SECURITY_TOKEN = 'SecurityToken'
 export const SIGNATURE = 'Signature'
+/** From Agena's brokers to name servers: signatures with further passwords, joined by commas. */
+const MORE_SIGNATURES = 'MoreSignatures'
 
 /** Up to V4_9_3, clients did not sign this field. */
 export const UNSIGNED_BEFORE = '_UNIQUE_KEY_QUERY'
@@ -48,14 +50,35 @@ export function signRequest(
 /** The fields of a request for somebody else, who must not get the signature of its sender. */
 export function withoutSignature(extFields: ReadonlyMap<string, string>): Map<string, string> {
   const rest = new Map(extFields)
-  for (const field of [ACCESS_KEY, SECURITY_TOKEN, SIGNATURE]) rest.delete(field)
+  for (const field of [ACCESS_KEY, SECURITY_TOKEN, SIGNATURE, MORE_SIGNATURES]) rest.delete(field)
   return rest
 }
 
 /** Whether the signature of a request was made with this password. */
 export function isSignedWith(request: Signed, secretKey: string): boolean {
-  const given = Buffer.from(request.extFields.get(SIGNATURE) ?? '', 'base64')
-  const expected = signatureOf(request, secretKey)
+  return matches(request.extFields.get(SIGNATURE) ?? '', signatureOf(request, secretKey))
+}
+
+/** @internal Signs with further passwords. Call it before {@link signRequest}. */
+export function addSignatures(request: Signed, secretKeys: readonly string[]): void {
+  if (secretKeys.length === 0) return
+  const bare = { ...request, extFields: withoutSignature(request.extFields) }
+  const signatures = secretKeys.map((key) => signatureOf(bare, key).toString('base64'))
+  request.extFields.set(MORE_SIGNATURES, signatures.join(','))
+}
+
+/** @internal As {@link isSignedWith}, but those of {@link addSignatures} count too. */
+export function hasSignatureOf(request: Signed, secretKey: string): boolean {
+  if (request.extFields.has(SIGNATURE) && isSignedWith(request, secretKey)) return true
+  const more = request.extFields.get(MORE_SIGNATURES)
+  if (more === undefined) return false
+  const bare = { ...request, extFields: withoutSignature(request.extFields) }
+  const expected = signatureOf(bare, secretKey)
+  return more.split(',').some((signature) => matches(signature, expected))
+}
+
+function matches(signature: string, expected: Buffer): boolean {
+  const given = Buffer.from(signature, 'base64')
   return given.length === expected.length && timingSafeEqual(given, expected)
 }
 

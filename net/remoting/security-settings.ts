@@ -1,3 +1,24 @@
+import { closestName } from '../../engine/base/closest-name.ts'
+
+/** RocketMQ's settings that turn access control on or off. */
+export const ACCESS_SWITCHES = [
+  'aclEnable',
+  'authenticationEnabled',
+  'authorizationEnabled',
+] as const
+
+/** Without one of these, a port may be open. */
+const GUARD_KEYS: readonly string[] = [
+  ...ACCESS_SWITCHES,
+  'accessControl',
+  'brokerAllowedHosts',
+  'haAllowedHosts',
+  'tls.ha.enable',
+  'tls.server.mode',
+  'tls.server.need.client.auth',
+]
+const OFF_WORD = /^(|false|off|none|disabled)$/i
+
 /** A protection that a setting of RocketMQ turns on, and the values that leave it off. */
 interface Demand {
   readonly protection: string
@@ -12,17 +33,15 @@ const OLD_ACCESS_CONTROL: Demand = {
   offValues: ['false', ''],
 }
 const ACCESS_CONTROL: Demand = {
-  protection: 'access control of a name server',
-  instead: 'set it for brokers only; a name server is open to everyone who reaches its port',
+  protection: "RocketMQ's access control of a name server",
+  instead: 'set it for brokers only, and accessControl=enforce here',
   offValues: ['false', ''],
 }
 
 /** RocketMQ reads keys with dots from system properties, but people write them into files too. */
 export const SECURITY_DEMANDS: ReadonlyMap<string, Demand> = new Map([
-  ['aclEnable', ACCESS_CONTROL],
+  ...ACCESS_SWITCHES.map((key) => [key, ACCESS_CONTROL] as const),
   ['migrateAuthFromV1Enabled', OLD_ACCESS_CONTROL],
-  ['authenticationEnabled', ACCESS_CONTROL],
-  ['authorizationEnabled', ACCESS_CONTROL],
 ])
 
 /**
@@ -35,4 +54,20 @@ export function unmetSecurity(key: string, value: string): string | undefined {
   if (demand.offValues.includes(value.trim().toLowerCase())) return undefined
   const { protection, instead } = demand
   return `${key}=${value} asks for ${protection}, which Agena does not have yet: ${instead}`
+}
+
+/**
+ * An error message for an unknown name that resembles the key of a protection, and would have
+ * turned it on. A warning would leave the server open.
+ * @param nameOf the name of a key where `name` comes from
+ */
+export function misspeltGuard(
+  name: string,
+  value: string,
+  nameOf = (key: string): string => key,
+): string | undefined {
+  const names = GUARD_KEYS.map(nameOf)
+  if (names.includes(name) || OFF_WORD.test(value.trim())) return undefined
+  const meant = closestName(name, names)
+  return meant && `${name} is no setting, so a protection would stay off: did you mean ${meant}?`
 }

@@ -11,6 +11,7 @@ import { readFileSync } from 'node:fs'
 import { didYouMean, foldedName } from '../../engine/base/closest-name.ts'
 import { systemErrorCode } from '../../engine/base/errors.ts'
 import { shownValue } from '../protocol/secrets.ts'
+import { misspeltGuard } from '../remoting/security-settings.ts'
 
 export type Environment = Readonly<Record<string, string | undefined>>
 
@@ -50,7 +51,8 @@ export function isServiceLink(name: string, value: string): boolean {
  * The settings in an environment. An empty variable counts as unset. No message shows a value: a
  * misspelt variable may hold a password.
  * @param keys all that the server knows, also those without effect
- * @param invalid makes the error for a file that cannot be read, or a key with two variables
+ * @param invalid makes the error for a file that cannot be read, a key with two variables, or a
+ *   misspelt protection
  */
 export function readVariables(
   environment: Environment,
@@ -65,6 +67,10 @@ export function readVariables(
     const plainName = name.endsWith(FILE_SUFFIX) ? name.slice(0, -FILE_SUFFIX.length) : name
     const key = ownKey ?? keyOf(plainName, keys)
     if (key === undefined) {
+      // The prefix would make short names resemble each other.
+      const bare = (one: string): string => variableOf(one).slice(PREFIX.length)
+      const misspelt = misspeltGuard(plainName.slice(PREFIX.length), text, bare)
+      if (misspelt !== undefined) throw invalid(`${name}: ${misspelt}`)
       warnings.push(`${name} has no effect: there is no such setting${hintFor(name, keys)}`)
       continue
     }

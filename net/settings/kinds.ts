@@ -1,6 +1,7 @@
 /** Kinds of settings: their type, their text in Java's properties, and their allowed values. */
 import { LOG_LEVELS, type LogFormat, type LogLevel } from '../../engine/base/logger.ts'
 import { HOUR_MS, SECOND_MS } from '../../engine/base/units.ts'
+import { type Credentials, NO_CREDENTIALS } from '../protocol/request-signature.ts'
 import { isAddressRange } from '../remoting/address-ranges.ts'
 
 /** One kind of value. */
@@ -131,3 +132,39 @@ export const addressRanges = listOf(
   'IP addresses or networks such as 10.0.0.0/8, separated by ;',
   (item) => isAddressRange(String(item)),
 )
+
+/** A name for requests and paths. */
+export const name = textOf('a name without blanks', (one) => /^[^\s\p{Cc}]+$/u.test(one))
+
+/**
+ * A name and a password as a JSON object with these keys, or nothing. The password is written as
+ * stars.
+ */
+export function account(nameKey: string, passwordKey: string): Kind<Credentials> {
+  const written = (user: string, password: string) =>
+    JSON.stringify({ [nameKey]: user, [passwordKey]: password })
+  return {
+    expected: `${written('…', '…')}, or empty`,
+    isSecret: true,
+    read: (given) => {
+      if (given === '') return NO_CREDENTIALS
+      const { [nameKey]: accessKey, [passwordKey]: secretKey } = readObject(given)
+      return { accessKey, secretKey }
+    },
+    accepts: (value) => {
+      const { accessKey, secretKey } = (value ?? {}) as Partial<Credentials>
+      const isEmpty = accessKey === '' && secretKey === ''
+      return isEmpty || (name.accepts(accessKey) && text.accepts(secretKey))
+    },
+    write: ({ accessKey }) => (accessKey === '' ? '' : written(accessKey, '******')),
+  }
+}
+
+function readObject(given: string): Readonly<Record<string, unknown>> {
+  try {
+    return Object(JSON.parse(given))
+  } catch {
+    // A text without the fields is not accepted.
+    return {}
+  }
+}

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { assert } from '../../engine/base/assert.ts'
 import { AgenaError, describeError } from '../../engine/base/errors.ts'
 import { flawOfValue, type JavaProperty } from '../protocol/java-properties.ts'
-import { unmetSecurity } from '../remoting/security-settings.ts'
+import { misspeltGuard, unmetSecurity } from '../remoting/security-settings.ts'
 import type { TlsOptions } from '../remoting/tls/tls-options.ts'
 import { changedTlsSettings, readTlsSetting } from '../remoting/tls/tls-settings.ts'
 import type { Setting } from './rows.ts'
@@ -72,8 +72,13 @@ export class SettingTable {
     const unmet = unmetSecurity(key, value)
     if (unmet !== undefined) throw this.#errors.invalid(`${where}: ${unmet}`)
     const tls = this.checked(where, () => readTlsSetting(key, value))
-    if (tls !== undefined) values.tls = { ...values.tls, ...tls }
-    return tls !== undefined
+    if (tls !== undefined) {
+      values.tls = { ...values.tls, ...tls }
+      return true
+    }
+    const misspelt = misspeltGuard(key, value)
+    if (misspelt !== undefined) throw this.#errors.invalid(`${where}: ${misspelt}`)
+    return false
   }
 
   /** The value of a text in Java's properties. Throws for a bad one. */

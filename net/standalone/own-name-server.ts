@@ -1,14 +1,17 @@
+import { randomUUID } from 'node:crypto'
 import { join } from 'node:path'
 import { describeError, systemErrorCode } from '../../engine/base/errors.ts'
 import type { Logger } from '../../engine/base/logger.ts'
 import { storeLayout } from '../../engine/file/store-layout.ts'
 import type { BrokerConfig, BrokerOptions } from '../broker/options/broker-config.ts'
+import { exposureOf } from '../broker/options/guards.ts'
+import type { AccessRules } from '../namesrv/access-rules.ts'
 import { NameServer } from '../namesrv/index.ts'
 import { formatAddress } from '../remoting/address.ts'
 
 /** Options of {@link startOwnNameServer}. */
 export interface OwnNameServerOptions {
-  /** Settings of the brokers. */
+  /** Settings of the brokers, from {@link withOwnSecret}. */
   readonly config: BrokerConfig
   /** @default 9876 */
   readonly port: number | undefined
@@ -19,6 +22,11 @@ export interface OwnNameServerOptions {
   readonly portOf: (brokerAddress: string) => number | undefined
   /** See `NameServerOptions`. @default none */
   readonly controllerEtcdUrls?: readonly string[] | undefined
+}
+
+/** Settings with which brokers can register with the name server of their command. */
+export function withOwnSecret(config: BrokerConfig): BrokerConfig {
+  return Object.freeze({ ...config, ownNameServerSecret: randomUUID() })
 }
 
 /**
@@ -33,6 +41,8 @@ export function startOwnNameServer(options: OwnNameServerOptions): Promise<NameS
     port,
     listeners,
     tls: config.tls,
+    ...accessRulesOf(config),
+    innerClientCredentials: { accessKey: 'brokers', secretKey: config.ownNameServerSecret },
     proxyProtocolHosts: config.proxyProtocolHosts,
     kvConfigPath: kvConfigPathOf(config),
     logger,
@@ -47,6 +57,18 @@ export function startOwnNameServer(options: OwnNameServerOptions): Promise<NameS
   })
 }
 
+/** Lets the name server follow the present settings of its brokers. */
+export function followBrokers(nameServer: NameServer, present: () => BrokerConfig): void {
+  nameServer.proxyHosts = () => present().proxyProtocolHosts
+  nameServer.followRules(() => accessRulesOf(present()))
+}
+
+/** Brokers that would be exposed either get access control from saved settings, or do not start. */
+function accessRulesOf(config: BrokerConfig): AccessRules {
+  const accessControl = exposureOf(config) === undefined ? config.accessControl : 'enforce'
+  return { accessControl, brokerAllowedHosts: accessControl === 'off' ? [] : config.haAllowedHosts }
+}
+
 /**
  * Call it when the brokers have started. Each store then has the name server's KV configs and
  * changed settings, so they come back with whichever is restored, as from a tier.
@@ -58,6 +80,8 @@ export async function keepNameServerIn(
   logger: Logger,
 ): Promise<void> {
   nameServer.settings.given = {
+    accessControl: 'broker',
+    brokerAllowedHosts: 'broker',
     logFormat: 'broker',
     logLevel: 'broker',
     proxyProtocolHosts: 'broker',

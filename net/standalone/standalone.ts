@@ -12,7 +12,13 @@ import { BrokerOptionError } from '../broker/options/broker-option-error.ts'
 import type { NameServer } from '../namesrv/index.ts'
 import type { HealthCheck } from '../protocol/health.ts'
 import { formatAddress } from '../remoting/address.ts'
-import { besideNameServer, keepNameServerIn, startOwnNameServer } from './own-name-server.ts'
+import {
+  besideNameServer,
+  followBrokers,
+  keepNameServerIn,
+  startOwnNameServer,
+  withOwnSecret,
+} from './own-name-server.ts'
 import { onSharedDisk, TEMPORARY_STORE, TemporaryData } from './temporary-data.ts'
 
 /** Options of {@link startStandalone}. */
@@ -118,7 +124,7 @@ export class Standalone extends Lifecycle {
 
 /**
  * Starts a name server and a broker; resolves when clients can send and consume.
- * @throws {BrokerOptionError} `BROKER_OPTION_INVALID`
+ * @throws {BrokerOptionError} `BROKER_OPTION_INVALID`, `BROKER_UNPROTECTED`
  * @throws {StoreError} `STORE_LOCKED`, `STORE_DIRECTORY_UNUSABLE`, `STORE_DISK_FULL` …
  * @throws {RemotingError} `REMOTING_LISTEN_FAILED` for a port that is taken
  */
@@ -147,13 +153,14 @@ function checkNames(options: StandaloneOptions): void {
 
 async function start(options: StandaloneOptions, data?: Closable): Promise<Standalone> {
   const logger = options.logger ?? silentLogger
-  const { config, warnings } = parseBrokerConfig({
+  const { config: parsed, warnings } = parseBrokerConfig({
     defaults: { storeDirectory: DATA_DIRECTORY_DEFAULT, ...options.broker },
     file: options.configFile,
     environment: options.environment,
     overrides: [...namedOverrides(options), ...(options.overrides ?? [])],
   })
   for (const warning of warnings) logger.warn(warning)
+  const config = withOwnSecret(parsed)
   if (config.brokerRole === 'SLAVE') {
     const message = 'a SLAVE belongs to another name server: start it with agena broker'
     throw new BrokerOptionError('BROKER_OPTION_INVALID', message)
@@ -175,7 +182,7 @@ async function start(options: StandaloneOptions, data?: Closable): Promise<Stand
       networkThreads: config.networkThreads === 'auto' ? 0 : config.networkThreads,
     }
     broker = await Broker.start({ ...config, namesrvAddresses, ...modest }, extras)
-    nameServer.proxyHosts = () => (broker?.config ?? config).proxyProtocolHosts
+    followBrokers(nameServer, () => broker?.config ?? config)
     await keepNameServerIn([config], nameServer, logger)
     return new Standalone(nameServer, broker, data)
   } catch (error) {

@@ -54,7 +54,11 @@ async function brokerCodes(): Promise<ReadonlySet<number>> {
       registrationCheck: () => registrationCheck([]),
     })
     await parts.close()
-    return new Set([...parts.requests.routes.keys(), ...CODES_OF_MEMBERS])
+    return new Set([
+      ...parts.requests.routes.keys(),
+      ...CODES_OF_MEMBERS,
+      RequestCode.CHECK_PERMISSION,
+    ])
   } finally {
     await rm(folder, { recursive: true, force: true })
   }

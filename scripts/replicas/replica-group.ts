@@ -4,6 +4,7 @@
  * RocketMQ's broker.
  */
 import { join } from 'node:path'
+import { isLoopback } from '../../net/remoting/exposure.ts'
 import { freeBrokerPort } from '../java/free-ports.ts'
 import { type Control, Elections, type ElectionsOptions, type Member } from './elections.ts'
 
@@ -112,5 +113,7 @@ export class ReplicaGroup extends Elections<Replica> {
 /** The arguments of the `agena` command for a member. */
 export function brokerWords({ host, port, directory }: Place, settings: Settings): string[] {
   const place = ['--host', host, '--broker-port', `${port}`, '--data', directory]
-  return ['broker', ...place, ...settings.flatMap((setting) => ['--set', setting])]
+  // Tests listen beyond loopback only in their own namespaces. Other settings can override this.
+  const all = isLoopback(host) ? settings : ['aclEnable=false', ...settings]
+  return ['broker', ...place, ...all.flatMap((setting) => ['--set', setting])]
 }

@@ -110,6 +110,25 @@ describe.skipIf(HELM_MISSING !== '')(`the chart${HELM_MISSING}`, () => {
     })
   })
 
+  test.each([
+    [{ accessControl: { adminPassword: 'a', brokersPassword: 'b' } }, 'enforce'],
+    [{ accessControl: { existingSecret: 'users' } }, 'enforce'],
+    [{ accessControl: { enabled: false } }, 'off'],
+    [{ accessControl: {}, broker: { settings: { accessControl: false } } }, 'off'],
+  ])('gives all servers the access control of %j', (values, value) => {
+    for (const name of ['agena-broker', 'agena-namesrv']) {
+      const { args, env } = containerOf({ mode: 'elected', ...values }, name)
+      expect(env).toContainEqual({ name: 'AGENA_ACCESS_CONTROL', value })
+      expect(args).not.toContain('--set=accessControl=false')
+    }
+  })
+
+  test('does not let the name servers of an upgraded release begin to enforce', () => {
+    const values = { mode: 'elected', accessControl: { existingSecret: 'users' } }
+    const words = ['template', 'agena', '--is-upgrade', '--show-only=templates/name-server.yaml']
+    expect(helm(words, values)).toMatch(/AGENA_ACCESS_CONTROL\s+value: report/)
+  })
+
   test.each(['1st', 'mq.prod'])('gives the release %s valid names', (release) => {
     for (const { metadata } of render(VALUES.elected, release)) {
       expect(metadata.name).toMatch(/^[a-z][a-z0-9-]*$/)
@@ -137,7 +156,11 @@ describe.skipIf(HELM_MISSING !== '')(`the chart${HELM_MISSING}`, () => {
     [{ broker: { settings: { objectStoreSecretKey: 'x' } } }, /is a secret/],
     [{ broker: { settings: { listenPort: 10_000 } } }, /listenPort cannot be set/],
     [{ accessControl: { enabled: true, adminPassword: 'x' } }, /needs existingSecret/],
-    [{ accessControl: { existingSecret: 'users' } }, /no effect without accessControl.enabled/],
+    [
+      { accessControl: { enabled: false, existingSecret: 'users' } },
+      /no effect with accessControl.enabled/,
+    ],
+    [{ accessControl: {} }, /set accessControl.existingSecret.*accessControl.enabled=false/],
     [{ tls: { mutual: true } }, /needs tls.existingSecret/],
     [{ mode: 'elected', etcd: { userSecret: 'user' } }, /need etcd.urls/],
     [{ external: { enabled: true } }, /external.host is missing/],

@@ -68,14 +68,18 @@ export const HELM_MISSING = HELM === undefined ? ' (skipped: no helm here)' : ''
 export const CHART = join(packageRoot, 'deploy/chart')
 export const NAMESPACE = 'shop'
 
-/** @throws with Helm's output when it fails */
+/**
+ * @param values turn access control off unless they name it
+ * @throws with Helm's output when it fails
+ */
 export function helm(
   words: readonly string[],
   values: object,
   { chart = CHART, env = process.env } = {},
 ): string {
   const all = [...words, chart, '--namespace', NAMESPACE, '--values', '-']
-  const ended = spawnSync(HELM!, all, { input: JSON.stringify(values), encoding: 'utf8', env })
+  const input = JSON.stringify({ accessControl: { enabled: false }, ...values })
+  const ended = spawnSync(HELM!, all, { input, encoding: 'utf8', env })
   if (ended.status !== 0) throw ended.error ?? new Error(ended.stdout + ended.stderr)
   return ended.stdout
 }

@@ -62,16 +62,19 @@ function publishing(cwd: string, port: number, more: Record<string, string> = {}
   return new AgenaProcess(STANDALONE, { cwd, env })
 }
 
-test('a console through which anyone could change the cluster is not published', async () => {
+test.each([
+  ['change the cluster', {}, /--console-read-only.*CONSOLE_EXPOSED/],
+  ['read messages', { AGENA_CONSOLE_READ_ONLY: '1' }, /accessControl=off.*CONSOLE_EXPOSED/],
+])('a console through which anyone could %s is not published', async (_, env, remedy) => {
   using folder = temporaryFolder('image')
-  await using server = publishing(folder.path, await freePort())
-  const stderr = expect.stringMatching(/--console-read-only.*CONSOLE_EXPOSED/)
+  await using server = publishing(folder.path, await freePort(), env)
+  const stderr = expect.stringMatching(remedy)
   expect(await server.ended).toMatchObject({ exitCode: 1, stdout: '', stderr })
   expect(existsSync(join(folder.path, 'agena-data/abort'))).toBe(false)
 })
 
 test.each([
-  [{ isReadOnly: true }, { AGENA_CONSOLE_READ_ONLY: '1' }],
+  [{ isReadOnly: true }, { AGENA_CONSOLE_READ_ONLY: '1', AGENA_ACCESS_CONTROL: 'off' }],
   [
     { needsUser: true },
     {

@@ -286,7 +286,10 @@ test(
       [named, 'storePathRootDir=store'],
       [inHome, ''],
     ]) {
-      host.write('broker.conf', [...sizes, 'namesrvAddr=127.0.0.1:9876', folder].join('\n'))
+      host.write(
+        'broker.conf',
+        [...sizes, 'namesrvAddr=127.0.0.1:9876', 'aclEnable=false', folder].join('\n'),
+      )
       const broker = await host.serve(command!, { AGENA_MAPPED_FILE_SIZE_COMMIT_LOG: '' })
       await expectOutput(host, 'agena admin printMsg -t Order').toContain(uniqueKey)
       await broker.stop()
@@ -300,7 +303,7 @@ test(
     await unpackFolder(join(packageRoot, 'test/fixtures/store-dledger/store'), host.path('store'))
     const sizes = 'mappedFileSizeCommitLog=65536\nmappedFileSizeTimerLog=53248'
     const group = 'brokerName=raft-a\nenableDLegerCommitLog=true\nnamesrvAddr=127.0.0.1:9876'
-    host.write('broker.conf', `${sizes}\n${group}`)
+    host.write('broker.conf', `${sizes}\n${group}\naclEnable=false`)
     host.placeholders = { '/data/agena': host.path('converted') }
     const env = { AGENA_MAPPED_FILE_SIZE_COMMIT_LOG: '' }
     host.write('conf/plain_acl.yml', 'accounts: [{ accessKey: shop, secretKey: secret }]')
@@ -441,7 +444,7 @@ test(
     await expectOutput(host, 'agena admin clusterList').toMatch(/:10911.*:10921.*:10931.*:10941/s)
     await four.stop()
     host.write('broker.conf', 'brokerName=orders')
-    await host.serve('agena namesrv --host 0.0.0.0')
+    await host.serve('agena namesrv --host 0.0.0.0 --set accessControl=off')
     // One core keeps the test small on any machine.
     const oneCore = `taskset -pc "$(awk '{ print $39 }' /proc/self/stat)" $$`
     const automatic = await host.serve([oneCore, broker!])

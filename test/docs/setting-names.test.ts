@@ -17,7 +17,13 @@ const OTHER_NAMES = {
     'storeType',
     'transientStorePoolEnable',
   ],
-  chart: ['etcd.image', 'image.repository', 'mode'],
+  chart: [
+    'accessControl.enabled',
+    'accessControl.existingSecret',
+    'etcd.image',
+    'image.repository',
+    'mode',
+  ],
   placeholders: ['endpointHost', 'external', 'key', 'listener', 'mq.example.com'],
   groups: [
     'lite.sub.model',

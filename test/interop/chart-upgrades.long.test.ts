@@ -85,7 +85,7 @@ describe.skipIf(KUBERNETES_MISSING !== '')(`upgrades of the chart${KUBERNETES_MI
       [{ tls: { ...SECURED.tls, mutual: true } }, /tls.mutual cannot change/],
       [{ tls: { existingSecret: 'foreign' } }, /do not trust the CA/],
       [{ tls: { existingSecret: 'missing' } }, /no Secret missing/],
-      [{ accessControl: {} }, /accessControl.enabled cannot change/],
+      [{ accessControl: { enabled: false } }, /accessControl.enabled cannot change/],
       [{ accessControl: { ...USERS, adminPassword: 'new' } }, /Changing a password/],
       [{ accessControl: { enabled: true, existingSecret: 'harm-agena-users' } }, /would delete/],
       [{ podSecurityContext: { runAsUser: 1000 } }, /runAsUser cannot change/],
@@ -106,7 +106,7 @@ describe.skipIf(KUBERNETES_MISSING !== '')(`upgrades of the chart${KUBERNETES_MI
       { external: NODE_PORTS, etcd: { urls: ['http://b:2379', 'http://c:2379'] } },
       { external: {}, antiAffinity: 'required', nodeSelector: { a: 'b' }, dnsCacheSeconds: 0 },
       { broker: { settings: { accessControl: 'report' } } },
-      { broker: {}, accessControl: {} },
+      { broker: {}, accessControl: { enabled: false } },
       { disruptionBudget: { maxUnavailable: 0 }, tolerations: [{ operator: 'Exists' }] },
     ]
     const values = { ...SECURED }

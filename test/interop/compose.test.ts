@@ -163,6 +163,7 @@ describe.skipIf(MISSING !== '')(`the Compose file in network namespaces${MISSING
     const settings = [
       'mappedFileSizeCommitLog=1048576',
       'maxIndexNum=4000',
+      'accessControl=off',
       'brokerIP1=only-known-elsewhere.invalid',
       `advertisedAddresses=${gateway}/32=${gateway}:20911;10.77.0.0/16=${own}:10911`,
     ].flatMap((setting) => ['--set', setting])
@@ -184,6 +185,7 @@ describe.skipIf(MISSING !== '')(`the Compose file in network namespaces${MISSING
     const dockerfile = readFileSync(join(packageRoot, 'deploy/Dockerfile'), 'utf8')
     const container = { under: compose.under('console'), cwd: scratch.path }
     const env = {
+      AGENA_ACCESS_CONTROL: 'off',
       AGENA_LISTENERS: 'external:9877',
       AGENA_MAPPED_FILE_SIZE_COMMIT_LOG: '1048576',
       AGENA_MAX_INDEX_NUM: '4000',

@@ -193,6 +193,7 @@ function nameServerAt(port: number, site: Site, { etcd, tls }: Services): Server
   ]
   // An older release ignores variables that it does not know, unlike arguments.
   const env = [
+    'AGENA_ACCESS_CONTROL=off',
     'AGENA_METRICS_EXPORTER_TYPE=PROM',
     `AGENA_METRICS_PROM_EXPORTER_PORT=${metricsPortOf(port)}`,
   ]

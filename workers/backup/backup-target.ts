@@ -6,6 +6,7 @@
 import * as fs from 'node:fs'
 import { dirname, join } from 'node:path'
 import { StoreError } from '../../engine/base/errors.ts'
+import { FOLDER_MODE, OTHERS } from '../../engine/base/new-modes.ts'
 import type { FileSystem } from '../../engine/file/file-system.ts'
 import { isLitter } from '../../engine/file/folder-entries.ts'
 import type { StoreLayout } from '../../engine/file/store-layout.ts'
@@ -33,7 +34,7 @@ export class BackupTarget {
     this.unfinished = join(this.#place, UNFINISHED_BACKUP_FOLDER)
     try {
       // Of two backups into the same folder, one fails here.
-      fs.mkdirSync(this.unfinished)
+      fs.mkdirSync(this.unfinished, FOLDER_MODE & ~OTHERS)
     } catch (error) {
       if (this.#isNew) files.removeDirectory(this.#place)
       throw error

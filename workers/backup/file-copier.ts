@@ -1,10 +1,11 @@
 /**
- * Copies files that may be changing, durably, with their permissions and times. Holes are not read,
- * and pages of zeros become holes.
+ * Copies files that may be changing, durably, with their times, and their permissions for owner and
+ * group. Holes are not read, and pages of zeros become holes.
  */
 import * as fs from 'node:fs'
 import { dirname } from 'node:path'
 import { systemErrorCode } from '../../engine/base/errors.ts'
+import { OTHERS } from '../../engine/base/new-modes.ts'
 import { KIB, MIB, PAGE_BYTES } from '../../engine/base/units.ts'
 import { type FileSystem, openIfExists, writeFully } from '../../engine/file/file-system.ts'
 import { disableReadAhead } from '../../engine/file/hints.ts'
@@ -142,7 +143,7 @@ export class FileCopier {
     this.#throwIfStopped()
     const { mode, size, atime, mtime } = fs.fstatSync(source)
     this.makeFolder(dirname(path))
-    const target = fs.openSync(path, 'wx', mode)
+    const target = fs.openSync(path, 'wx', mode & ~OTHERS)
     try {
       this.#unsyncedBytes = 0
       fill(target, size)

@@ -6,11 +6,7 @@ AGENA_GRPC_ROUTES: forwarded
 {{- if .Values.metrics.enabled }}
 AGENA_METRICS_EXPORTER_TYPE: PROM
 {{- end }}
-{{- if .Values.accessControl.enabled }}
-AGENA_ACCESS_CONTROL: enforce
-AGENA_INIT_AUTHENTICATION_USER_FILE: /run/agena/users/initAuthenticationUser
-AGENA_INNER_CLIENT_AUTHENTICATION_CREDENTIALS_FILE: /run/agena/users/innerClientAuthenticationCredentials
-{{- end }}
+{{- include "agena.brokerAccessEnv" . | nindent 0 }}
 {{- end }}
 
 {{/* The variables of a broker with its own name server. Its Service keeps its address. */}}

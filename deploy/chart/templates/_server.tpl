@@ -11,6 +11,7 @@ args:
   - --host=0.0.0.0
   {{- /* Unlike a variable, an argument with a misspelt key prevents the start. */}}
   {{- range $key, $value := .values.settings }}
+  {{- if eq $key "accessControl" }}{{ $value = include "agena.chosenAccess" $.values.settings }}{{ end }}
   - {{ printf "--set=%s=%s" $key (ternary (toString $value) (toJson $value) (kindIs "string" $value)) | quote }}
   {{- end }}
 env:
@@ -53,5 +54,9 @@ AGENA_TLS_SERVER_TRUST_CERT_PATH: /run/agena/tls/ca.crt
 AGENA_TLS_CLIENT_CERT_PATH: /run/agena/tls/tls.crt
 AGENA_TLS_CLIENT_KEY_PATH: /run/agena/tls/tls.key
 {{- end }}
+{{- end }}
+{{- /* A store that had mutual TLS starts without it only when it is told to. */}}
+{{- if and (hasKey .Values.tls "mutual") (not .Values.tls.mutual) }}
+AGENA_TLS_SERVER_NEED_CLIENT_AUTH: none
 {{- end }}
 {{- end }}

@@ -66,6 +66,13 @@ of both as was and is.
 {{- if ne .was.command .is.command }}
 {{- include "agena.reject" (list .root "mode" "mode cannot change: the stores and etcd depend on it. Install a second release") }}
 {{- end }}
+{{- $isNewlyEnforced := and (get .is "accesscontrol" | eq "enforce") (not (has (get .was "accesscontrol") (list "enforce" "report"))) }}
+{{- if and $isNewlyEnforced (not (hasKey .root.Values.accessControl "enabled")) }}
+{{- include "agena.reject" (list .root "enforce" "the release has no access control, so its clients would be rejected: first upgrade with broker.settings.accessControl=report") }}
+{{- end }}
+{{- if and (get .was "tlsserverneedclientauth" | eq "require") (not .is.tlsserverneedclientauth) }}
+{{- include "agena.reject" (list .root "mutual" "the brokers would not start without their mutual TLS: set tls.mutual to true or false") }}
+{{- end }}
 {{- $fixed := list "brokerName" "storePathRootDir" }}
 {{- if eq .is.command "broker" }}
 {{- $fixed = concat $fixed (list "brokerClusterName" "enableControllerMode" "mappedFileSizeCommitLog") }}

@@ -21,9 +21,8 @@
 {{- $_ := set $mounts "tls" (include "agena.secretVolume" . | fromYaml) }}
 {{- end }}
 
-{{- if .Values.accessControl.enabled }}
-{{- $secret := .Values.accessControl.existingSecret | default (printf "%s-users" (include "agena.name" .)) }}
-{{- $_ := set $mounts "users" (include "agena.secretVolume" $secret | fromYaml) }}
+{{- if include "agena.hasUsers" . }}
+{{- $_ := set $mounts "users" (include "agena.usersVolume" . | fromYaml) }}
 {{- end }}
 
 {{- if and $isElected .Values.external.enabled }}

@@ -14,6 +14,7 @@
 {{- range $name, $secret := $secrets }}
 {{- if $secret }}{{ $_ := set $mounts $name (include "agena.secretVolume" $secret | fromYaml) }}{{ end }}
 {{- end }}
+{{- if include "agena.hasUsers" . }}{{ $_ := set $mounts "users" (include "agena.usersVolume" . | fromYaml) }}{{ end }}
 {{- $container := include "agena.server" (dict "root" . "values" .Values.nameServer "args" (list "namesrv") "env" $env "ports" $ports) }}
 {{ include "agena.workload" (dict "root" . "component" "namesrv" "replicas" .Values.nameServer.replicas "values" .Values.nameServer "dataPath" "/var/lib/agena" "container" $container "mounts" $mounts "annotations" $annotations) }}
 {{- end }}
@@ -22,6 +23,7 @@
 {{- $etcd := .Values.etcd -}}
 AGENA_KV_CONFIG_PATH: /var/lib/agena/kvConfig.json
 AGENA_EXPECTED_BROKERS: "{{ .Values.broker.name }}:{{ .Values.broker.replicas }}"
+{{- include "agena.nameServerAccessEnv" . | nindent 0 }}
 {{- if .Values.external.enabled }}
 AGENA_LISTENERS: external:9877
 {{- end }}

@@ -1,5 +1,5 @@
 {{- with .Values.accessControl }}
-{{- if and .enabled (not .existingSecret) }}
+{{- if and (include "agena.hasUsers" $) (not .existingSecret) }}
 apiVersion: v1
 kind: Secret
 metadata:

@@ -17,11 +17,13 @@
 {{- end }}
 
 {{- with .Values.accessControl }}
-{{- $hasPassword := or .adminPassword .brokersPassword }}
-{{- if and .enabled (not .existingSecret) (not (and .adminPassword .brokersPassword)) }}
+{{- $hasUsers := include "agena.hasUsers" $ }}
+{{- if and $hasUsers (not .existingSecret) (not (and .adminPassword .brokersPassword)) }}
 {{- fail "accessControl needs existingSecret, or adminPassword and brokersPassword" }}
-{{- else if and (not .enabled) (or .existingSecret $hasPassword) }}
-{{- fail "accessControl has users, but they have no effect without accessControl.enabled" }}
+{{- else if and (not $hasUsers) (or .existingSecret .adminPassword .brokersPassword) }}
+{{- fail "accessControl has users, but they have no effect with accessControl.enabled=false" }}
+{{- else if not (or $hasUsers (hasKey . "enabled") (eq (include "agena.chosenAccess" $.Values.broker.settings) "off")) }}
+{{- fail "every pod of the cluster could read and delete all messages: set accessControl.existingSecret, or accessControl.adminPassword and brokersPassword, or turn access control off with accessControl.enabled=false, as a release without users has it" }}
 {{- end }}
 {{- end }}
 

@@ -17,12 +17,13 @@ await using producer = await Producer.start({
   nameServers: (process.env['NAMESRV_ADDR'] ?? '127.0.0.1:9876').split(';'),
   group: 'shop',
   sendTimeoutMs: 30_000, // includes the retries during a failover
+  retryWhenNotSafe: true, // also when only the master has the message
+  retryCountMax: 10,
 })
 
 async function place(order: Order): Promise<void> {
   const message = { topic: 'Orders', keys: `order-${order.id}`, body: JSON.stringify(order) }
-  // With any other status, the message is not yet safe from a failure of the master.
-  while ((await producer.send(message)).status !== 'SEND_OK') await setTimeout(500)
+  await producer.send(message)
   console.log(`placed order ${order.id}`)
 }
 

@@ -8,8 +8,9 @@ import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { PropertyName } from '../../../engine/format/message-const.ts'
 import { decodeMessage } from '../../../engine/format/stored-message.ts'
+import type { PermissionQuery } from '../../protocol/name-server-access.ts'
 import { poppedTopicOf } from '../../protocol/pop/retry-topics.ts'
-import { ACCESS_KEY, isSignedWith } from '../../protocol/request-signature.ts'
+import { ACCESS_KEY, hasSignatureOf, isSignedWith } from '../../protocol/request-signature.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { isSystemTopic } from '../../protocol/system-topics.ts'
 import { isWithin } from '../../remoting/address-ranges.ts'
@@ -20,6 +21,7 @@ import { connectionState, type Sender, type Signer } from '../base/connection-st
 import {
   isOnRetryTopic,
   type Need,
+  nameServerPermissionFor,
   needsOfOwner,
   needToRead,
   type Permission,
@@ -200,6 +202,21 @@ export class AccessGuard {
     return this.#rejectionOf(identity, request.code, permission, needs, connection)
   }
 
+  /** @internal Why a name server should reject a request; undefined if its user may make it. */
+  nameServerRejection({ request, sourceHost }: PermissionQuery): string | undefined {
+    const source = { remoteHost: sourceHost }
+    const claim = {
+      name: nameIn(request),
+      isSignedWith: (password: string) => hasSignatureOf(request, password),
+    }
+    const identity = this.#authenticate(claim, request.code, source)
+    const needed = nameServerPermissionFor(request.code)
+    const isLimited = needed === 'super' || this.#parts.config.authorizationEnabled
+    if (!isLimited) return typeof identity === 'string' ? identity : undefined
+    const needs = () => this.#needsOf(needed, request)
+    return this.#rejectionOf(identity, request.code, needed, needs, source)
+  }
+
   /**
    * A record that a request names by its offset, if the sender may read its topic. The topic in the
    * request may be another one.
@@ -290,7 +307,7 @@ export class AccessGuard {
     log.warn(line, line)
   }
 
-  #authenticate(claim: Claim, code: number, { remoteHost }: Peer): Identity {
+  #authenticate(claim: Claim, code: number, { remoteHost }: Pick<Peer, 'remoteHost'>): Identity {
     const { name } = claim
     if (name === '') return `request ${code} from ${remoteHost} is not signed (AccessKey)`
     const user = this.#enabledUser(name)
@@ -316,7 +333,7 @@ export class AccessGuard {
     code: number,
     permission: Permission,
     needs: () => readonly Need[],
-    connection: Peer,
+    connection: Pick<Peer, 'remoteHost' | 'secondHost'>,
   ): string | undefined {
     const { authenticationWhitelist } = this.#parts.config
     if (permission === 'anyone') return undefined

@@ -1,15 +1,16 @@
 import { performance } from '../../../engine/base/real-timers.ts'
-import { signerOf } from '../../protocol/request-signature.ts'
+import { REGISTRATION_REQUESTS } from '../../protocol/name-server-access.ts'
+import { addSignatures, signerOf } from '../../protocol/request-signature.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { RemotingClient } from '../../remoting/remoting-client.ts'
 import type { RemotingCommand } from '../../remoting/remoting-command.ts'
-import type { RemotingClientOptions } from '../../remoting/remoting-options.ts'
+import type { RemotingClientOptions, RequestSigner } from '../../remoting/remoting-options.ts'
 import type { RequestRoutes } from '../../remoting/request-routes.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
 import type { AccessTables } from './access-tables.ts'
 
 export interface BrokerClientParts extends Pick<RemotingClientOptions, 'logger' | 'tls'> {
-  readonly config: Pick<BrokerConfig, 'innerClientCredentials'>
+  readonly config: Pick<BrokerConfig, 'innerClientCredentials' | 'ownNameServerSecret'>
   /** Undefined until the broker has read them. */
   readonly access: () => AccessTables | undefined
 }
@@ -25,20 +26,9 @@ export class BrokerClient extends RemotingClient {
   readonly #repeated: WeakMap<object, string>
 
   constructor(parts: BrokerClientParts, routes?: RequestRoutes) {
-    const { config, access: _, ...options } = parts
+    const { config: _, access: _access, ...options } = parts
     const repeated = new WeakMap<object, string>()
-    super(
-      {
-        ...options,
-        sign: (request) => {
-          const declared = config.innerClientCredentials
-          signerOf({ ...declared, secretKey: repeated.get(request) ?? declared.secretKey })?.(
-            request,
-          )
-        },
-      },
-      routes,
-    )
+    super({ ...options, sign: brokerSigner(parts, repeated) }, routes)
     this.#parts = parts
     this.#repeated = repeated
   }
@@ -58,5 +48,27 @@ export class BrokerClient extends RemotingClient {
     const again = { ...request, extFields: new Map(request.extFields) }
     this.#repeated.set(again, password)
     return super.invoke(address, again, leftMs)
+  }
+}
+
+/**
+ * Signs the requests of a broker. Heartbeats get no response after which they could be repeated, so
+ * requests to name servers have all passwords at once.
+ * @param repeated the passwords for certain requests
+ */
+export function brokerSigner(
+  { access, config }: Pick<BrokerClientParts, 'access' | 'config'>,
+  repeated?: WeakMap<object, string>,
+): RequestSigner {
+  return (request) => {
+    const declared = config.innerClientCredentials
+    if (REGISTRATION_REQUESTS.has(request.code)) {
+      const others = [access()?.differingPassword(declared), config.ownNameServerSecret]
+      addSignatures(
+        request,
+        others.flatMap((secret) => secret || []),
+      )
+    }
+    signerOf({ ...declared, secretKey: repeated?.get(request) ?? declared.secretKey })?.(request)
   }
 }

@@ -10,6 +10,7 @@ import {
   type SubscriptionData,
 } from '../../protocol/heartbeat.ts'
 import { decodeBody } from '../../protocol/json-shape.ts'
+import { NAMESPACE_ORDER_TOPIC_CONFIG } from '../../protocol/kv-config.ts'
 import { LiteSubscriptionBody } from '../../protocol/lite-topic.ts'
 import { LockBatchRequestBody } from '../../protocol/lock.ts'
 import { TopicList } from '../../protocol/name-server-topic.ts'
@@ -59,6 +60,7 @@ export type Permission =
   /** For users whose policies allow all of this. */
   | ((request: Pick<RemotingCommand, 'extFields' | 'body'>, clusterName: string) => readonly Need[])
 
+const CHANGE_CLUSTER: Need = { type: 'Cluster', name: '', actions: ['Update'] }
 const READ: readonly Action[] = ['Sub', 'Get']
 const COMMIT: readonly Action[] = ['Sub', 'Update']
 
@@ -272,6 +274,26 @@ export type GuardedCode = keyof typeof PERMISSIONS
 /** What a request needs. Only administrators may send requests with unknown codes. */
 export function permissionFor(code: number): Permission {
   return (PERMISSIONS as Readonly<Record<number, Permission>>)[code] ?? 'super'
+}
+
+/** @internal What a request needs that changes a name server. */
+export function nameServerPermissionFor(code: number): Permission {
+  switch (code) {
+    case RequestCode.DELETE_TOPIC_IN_NAMESRV:
+      return permissionFor(RequestCode.DELETE_TOPIC_IN_BROKER)
+    case RequestCode.PUT_KV_CONFIG:
+    case RequestCode.DELETE_KV_CONFIG:
+      return (request) =>
+        request.extFields.get('namespace') === NAMESPACE_ORDER_TOPIC_CONFIG
+          ? [topicNeed(request.extFields.get('key') ?? '', ['Create', 'Delete'])]
+          : [CHANGE_CLUSTER]
+    case RequestCode.WIPE_WRITE_PERM_OF_BROKER:
+    case RequestCode.ADD_WRITE_PERM_OF_BROKER:
+    case RequestCode.FORGET_MISSING_BROKERS:
+      return () => [CHANGE_CLUSTER]
+    default:
+      return 'super'
+  }
 }
 
 /** What reading the messages of a topic needs. */

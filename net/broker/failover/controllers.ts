@@ -120,18 +120,8 @@ export class Controllers {
     const extFields = encodeHeaderFields(ElectMasterRequestHeader, header)
     const request = createRequest(RequestCode.CONTROLLER_ELECT_MASTER, { extFields })
     const answer = await this.ask(request)
-    const { masterBrokerId, masterAddress, masterEpoch, syncStateSetEpoch } = decodeHeader(
-      MasterHeader,
-      answer.extFields,
-    )
     const { syncStateSet } = decodeBody(ElectMasterResponseBody, answer.body)
-    const news = {
-      epoch: masterEpoch ?? 0,
-      master: masterBrokerId,
-      set: syncStateSet,
-      setEpoch: syncStateSetEpoch ?? 0,
-    }
-    return { news, masterAddress: masterAddress ?? '' }
+    return reportWith(answer, syncStateSet)
   }
 
   /** The present state of the group (CONTROLLER_GET_REPLICA_INFO). @throws as {@link ask} */
@@ -221,16 +211,33 @@ function unreachable(why: string): ReplicationError {
   )
 }
 
-/** A controller that is not the leading one, or fails itself, decides nothing. */
+/** A controller that is not the leading one, fails itself, or admits no request decides nothing. */
 function isDecision(code: number): boolean {
-  const isOwnFailure = code === ResponseCode.SYSTEM_ERROR || code === ResponseCode.SYSTEM_BUSY
-  return !isOwnFailure && code !== ResponseCode.CONTROLLER_NOT_LEADER
+  const { CONTROLLER_NOT_LEADER, NO_PERMISSION, SYSTEM_BUSY, SYSTEM_ERROR } = ResponseCode
+  return ![CONTROLLER_NOT_LEADER, NO_PERMISSION, SYSTEM_BUSY, SYSTEM_ERROR].some(
+    (one) => one === code,
+  )
 }
 
 /** Reads an answer, or a NOTIFY_BROKER_ROLE_CHANGED, which has the same fields. */
-export function reportOf({ extFields, body }: RemotingCommand): GroupReport {
-  const { masterBrokerId, masterAddress, masterEpoch } = decodeHeader(MasterHeader, extFields)
-  const { syncStateSet: set, syncStateSetEpoch: setEpoch } = decodeBody(SyncStateSet, body)
-  const news = { epoch: masterEpoch ?? 0, master: masterBrokerId, set, setEpoch }
-  return { news, masterAddress: masterAddress ?? '' }
+export function reportOf(command: RemotingCommand): GroupReport {
+  const { syncStateSet, syncStateSetEpoch } = decodeBody(SyncStateSet, command.body)
+  return reportWith(command, syncStateSet, syncStateSetEpoch)
+}
+
+/** @param setEpoch if the body has it */
+function reportWith(
+  { extFields }: RemotingCommand,
+  set: readonly number[],
+  setEpoch?: number,
+): GroupReport {
+  const header = decodeHeader(MasterHeader, extFields)
+  const news = {
+    epoch: header.masterEpoch ?? 0,
+    master: header.masterBrokerId,
+    set,
+    setEpoch: setEpoch ?? header.syncStateSetEpoch ?? 0,
+    defaultMin: header.defaultMinInSync,
+  }
+  return { news, masterAddress: header.masterAddress ?? '' }
 }

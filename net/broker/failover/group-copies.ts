@@ -21,16 +21,15 @@ export class GroupCopies implements CopyRule {
   readonly areWaitedFor = true
   readonly isElected = true
   readonly #member: GroupMember
-  readonly #inSyncMin: number
   readonly #master: ElectedMaster
+  /** The last confirmed end with enough brokers in the set; undefined before there were enough. */
+  #copiedEnd: number | undefined
 
   constructor(
     member: GroupMember,
-    inSyncMin: number,
     log: { readonly writtenOffset: number; readonly confirmedOffset: () => number },
   ) {
     this.#member = member
-    this.#inSyncMin = inSyncMin
     this.#master = {
       get epoch() {
         return member.view.epoch
@@ -53,7 +52,13 @@ export class GroupCopies implements CopyRule {
   }
 
   confirmedEnd(writtenOffset: number, copies: Copies): number {
-    return this.#confirmable(writtenOffset, reportsOf(copies))
+    const end = this.#confirmable(writtenOffset, reportsOf(copies))
+    if (writtenOffset === Number.POSITIVE_INFINITY) return end
+    const { inSyncMin, view } = this.#member
+    // A controller removes a member that has lost messages, although sends may still wait for it.
+    if (view.set.length < inSyncMin) return Math.min(end, this.#copiedEnd ?? end)
+    this.#copiedEnd = Math.max(end, this.#copiedEnd ?? 0)
+    return end
   }
 
   /** The same rule, with the number of a decision in place of an offset. */
@@ -79,16 +84,17 @@ export class GroupCopies implements CopyRule {
   needsOneOf(slaveIds: readonly number[]): boolean {
     const { set } = this.#member.view
     const others = set.filter((id) => !slaveIds.includes(id))
-    return others.length < Math.min(this.#inSyncMin, set.length)
+    return others.length < Math.min(this.#member.inSyncMin, set.length)
   }
 
   get refusal(): BrokerError | undefined {
-    const { isTakingMessages, view } = this.#member
+    const { inSyncMin, isTakingMessages, view } = this.#member
     if (!isTakingMessages) return new BrokerError(DEPOSED.code, DEPOSED.remark)
-    if (maySend(view, this.#inSyncMin)) return undefined
+    if (maySend(view, inSyncMin)) return undefined
     const remark =
       `in-sync replicas not enough: brokers ${view.set.join(', ')} have all messages, ` +
-      `${this.#inSyncMin} must (minInSyncReplicas)`
+      `${inSyncMin} must (minInSyncReplicas): start the others, or remove lost ones with ` +
+      '"agena admin cleanBrokerMetadata"'
     return new BrokerError(ResponseCode.SYSTEM_ERROR, remark)
   }
 

@@ -28,8 +28,10 @@ import { ResponseCode } from '../../protocol/response-code.ts'
 import { formatAddress } from '../../remoting/address.ts'
 import { RemotingClient } from '../../remoting/remoting-client.ts'
 import { createResponse, type RemotingCommand } from '../../remoting/remoting-command.ts'
+import type { RequestSigner } from '../../remoting/remoting-options.ts'
 import { loadTls } from '../../remoting/tls/load-tls.ts'
 import type { OpenTls } from '../../remoting/tls/server-tls.ts'
+import { brokerSigner } from '../access/broker-client.ts'
 import { type Periodic, startPeriodic } from '../base/periodic.ts'
 import type { Route } from '../base/routes.ts'
 import type { BrokerConfig } from '../options/broker-options.ts'
@@ -96,6 +98,8 @@ export class GroupMember extends Lifecycle implements ElectedGroup {
   onChange: (before: GroupView, after: GroupView) => void = () => undefined
   /** The open broker; undefined while it cannot become master. */
   log: MemberLog | undefined
+  /** @internal Replaced by that of the open broker, which has the present passwords. */
+  sign: RequestSigner | undefined
   readonly #config: BrokerConfig
   readonly #logger: Logger
   readonly #log: LimitedLogger
@@ -120,11 +124,15 @@ export class GroupMember extends Lifecycle implements ElectedGroup {
    */
   static async join(config: BrokerConfig, logger: Logger): Promise<GroupMember> {
     const tls = await loadTls(config.tls, logger)
-    const client = new RemotingClient({ logger, tls: tls.client })
+    let member: GroupMember | undefined
+    const signAtStart = brokerSigner({ config, access: () => undefined })
+    const sign: RequestSigner = (request) => (member?.sign ?? signAtStart)(request)
+    const client = new RemotingClient({ logger, sign, tls: tls.client })
     try {
       const controllers = new Controllers(client, config.controllerAddresses, config)
       const id = await brokerIdOf(config, controllers, logger)
-      return new GroupMember(id, { config, logger, tls, client, controllers })
+      member = new GroupMember(id, { config, logger, tls, client, controllers })
+      return member
     } catch (error) {
       await client.close()
       await tls.close()
@@ -175,6 +183,13 @@ export class GroupMember extends Lifecycle implements ElectedGroup {
 
   get view(): GroupView {
     return this.#view
+  }
+
+  /** @internal The fewest brokers that must have a message before it is acknowledged. */
+  get inSyncMin(): number {
+    const { minInSyncReplicas, origins } = this.#config
+    const isChosen = 'minInSyncReplicas' in origins.given
+    return isChosen ? minInSyncReplicas : Math.max(minInSyncReplicas, this.#view.defaultMin ?? 1)
   }
 
   /** Whether this broker leads and takes messages. */

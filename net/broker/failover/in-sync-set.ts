@@ -18,8 +18,11 @@ const JOIN_MS_MAX = 300
 const JOIN_POLL_MS = 2
 
 export interface InSyncSetParts {
-  readonly config: Pick<BrokerConfig, 'haLagMsMax' | 'minInSyncReplicas' | 'haGapBytesMax'>
-  readonly member: Pick<GroupMember, 'id' | 'view' | 'askFor' | 'requestSet' | 'withdraw'>
+  readonly config: Pick<BrokerConfig, 'haLagMsMax' | 'haGapBytesMax'>
+  readonly member: Pick<
+    GroupMember,
+    'id' | 'view' | 'inSyncMin' | 'askFor' | 'requestSet' | 'withdraw'
+  >
   readonly slaves: Copies & Pick<Slaves, 'writtenOffset' | 'confirmedOffset'>
   readonly decisions: Pick<Decisions, 'latest'>
 }
@@ -85,7 +88,7 @@ export class InSyncSet {
     const keepsUp = (id: number) =>
       nowMs - (this.#caughtUpMs.get(id) ?? this.#startedMs) <= config.haLagMsMax
     const staying = set.filter((id) => id === member.id || keepsUp(id))
-    const kept = staying.length >= Math.min(config.minInSyncReplicas, set.length) ? staying : set
+    const kept = staying.length >= Math.min(member.inSyncMin, set.length) ? staying : set
     const joining = [...slaves.feeds].flatMap((feed) => {
       const { slaveId, isLearner } = feed
       const isNew = slaveId !== undefined && !isLearner && !set.includes(slaveId)
@@ -96,9 +99,9 @@ export class InSyncSet {
   }
 
   async #ask(set: readonly number[]): Promise<void> {
-    const { member, config } = this.#parts
+    const { member } = this.#parts
     const joining = set.filter((id) => id !== member.id && !member.view.set.includes(id))
-    const sizeMin = Math.min(config.minInSyncReplicas, new Set(member.view.set).size)
+    const sizeMin = Math.min(member.inSyncMin, new Set(member.view.set).size)
     assert(set.includes(member.id), 'the master is in its in-sync set')
     assert(set.length >= sizeMin, 'a set never shrinks below minInSyncReplicas')
     // From here on nothing is confirmed without the new members, so they can get it all.

@@ -1,9 +1,11 @@
 import { existsSync } from 'node:fs'
 import { homedir, hostname } from 'node:os'
 import { join, resolve } from 'node:path'
+import process from 'node:process'
 import type { JavaProperty } from '../../protocol/java-properties.ts'
 import type { GivenSource } from '../../protocol/runtime-info.ts'
 import { shownValue } from '../../protocol/secrets.ts'
+import { ACCESS_SWITCHES } from '../../remoting/security-settings.ts'
 import { checkTlsOptions } from '../../remoting/tls/tls-options.ts'
 import { TLS_SETTINGS } from '../../remoting/tls/tls-settings.ts'
 import { readVariables } from '../../settings/environment.ts'
@@ -14,6 +16,7 @@ import type { GivenSources } from '../../settings/saved-settings.ts'
 import type { Values } from '../../settings/setting-table.ts'
 import type { BrokerConfig, BrokerOptions } from './broker-options.ts'
 import { BROKER_ROWS } from './broker-rows.ts'
+import { offLinesOf } from './guards.ts'
 import { isHeardOn, reachableAddress } from './local-address.ts'
 import {
   AUTO,
@@ -58,7 +61,8 @@ const GROUP_FILES = new Map([
   ['storePathBrokerIdentity', 'brokerIdentity'],
   ['storePathEpochFile', 'epochFileCheckpoint'],
 ])
-const ACCESS_SWITCHES = ['aclEnable', 'authenticationEnabled', 'authorizationEnabled']
+/** The default of the commands and of `startStandalone`. */
+const OWN_DIRECTORY = 'agena-data'
 const BROKER_NAME_DEFAULT = 'DEFAULT_BROKER'
 
 /**
@@ -69,7 +73,9 @@ const BROKER_NAME_DEFAULT = 'DEFAULT_BROKER'
  */
 export function parseBrokerConfig(sources: BrokerConfigSources = {}): ParsedBrokerConfig {
   const { given, givenSources, warnings } = gatherAll(sources)
-  const config = complete({ ...given, origins: { given: givenSources, changed: {}, revision: 0 } })
+  const origins = { given: givenSources, offLines: offLinesOf(given), changed: {}, revision: 0 }
+  const config = complete({ ...given, origins })
+  if (sources.file !== undefined) assertNoStoreIsMissed(config, sources.file)
   if (config.enableControllerMode) assertGroupFilesInRoot(config, sources.file)
   const givenId = given.brokerId ?? 0
   if (config.brokerRole !== 'SLAVE' && givenId !== 0) {
@@ -178,6 +184,24 @@ function gatherVariables(values: Values, { environment }: BrokerConfigSources): 
   return warnings
 }
 
+/** RocketMQ has another default folder, so its file would start a broker without its messages. */
+function assertNoStoreIsMissed(
+  { origins, storeDirectory }: BrokerConfig,
+  { path }: BrokerConfigFile,
+): void {
+  // `homedir` throws for a user without a home, as in many containers.
+  const home = process.env['HOME'] ?? process.env['USERPROFILE']
+  const isDefault =
+    storeDirectory === OWN_DIRECTORY && origins.given['storePathRootDir'] === 'option'
+  if (!isDefault || !home || existsSync(storeDirectory)) return
+  const javaStore = join(home, 'store')
+  if (!['commitlog', 'config/topics.json'].some((name) => existsSync(join(javaStore, name)))) return
+  throw invalid(
+    `${path} has no storePathRootDir, and RocketMQ's default ${javaStore} has a store: ` +
+      `continue it with --data ${javaStore}, or begin anew with --data ${storeDirectory}`,
+  )
+}
+
 /** Without these files, the broker would join its group as a new member with an unknown history. */
 function assertGroupFilesInRoot({ storeDirectory }: BrokerConfig, file?: BrokerConfigFile): void {
   for (const { key, value, line } of file?.properties ?? []) {
@@ -213,6 +237,7 @@ function complete(given: BrokerOptions & Pick<BrokerConfig, 'origins'>): BrokerC
     ...merged,
     ...roleOf(given),
     ...accessOf(given),
+    minInSyncReplicas: given.minInSyncReplicas ?? 1,
     grpcServerPort: grpcPortOf(given),
     brokerName: given.brokerName ?? (hostname() || BROKER_NAME_DEFAULT),
     brokerIP1: isBrokerIP1Auto ? reachable : (given.brokerIP1 ?? reachable),
@@ -222,6 +247,7 @@ function complete(given: BrokerOptions & Pick<BrokerConfig, 'origins'>): BrokerC
     store: Object.freeze({ ...given.store }),
     tls,
     isBrokerIP1Auto,
+    ownNameServerSecret: '',
     origins: given.origins,
   })
 }

@@ -1,7 +1,6 @@
 /** Kinds of settings that only a broker has. */
 import { parseAdvertisedAddress } from '../../protocol/advertised-address.ts'
 import { parseAdvertisedGrpcAddress } from '../../protocol/grpc-port.ts'
-import { type Credentials, NO_CREDENTIALS } from '../../protocol/request-signature.ts'
 import { isAddress } from '../../remoting/address.ts'
 import { isAddressServer } from '../../remoting/address-server.ts'
 import {
@@ -10,15 +9,13 @@ import {
   flag,
   type Kind,
   listOf,
+  name,
   oneOf,
   readList,
   text,
   textOf,
   wholeNumber,
 } from '../../settings/kinds.ts'
-
-/** A name for requests and paths. */
-export const name = textOf('a name without blanks', (one) => /^[^\s\p{Cc}]+$/u.test(one))
 
 export const names = listOf('names separated by ;', (item) => name.accepts(item))
 
@@ -90,39 +87,6 @@ export const requestCodes: Kind<readonly number[]> = {
 export const accessMode: Kind<'off' | 'report' | 'enforce'> = {
   ...oneOf('off', 'report', 'enforce'),
   startOnlyValue: 'off',
-}
-
-/**
- * A name and a password as a JSON object with these keys, or nothing. The password is written as
- * stars.
- */
-export function account(nameKey: string, passwordKey: string): Kind<Credentials> {
-  const written = (user: string, password: string) =>
-    JSON.stringify({ [nameKey]: user, [passwordKey]: password })
-  return {
-    expected: `${written('…', '…')}, or empty`,
-    isSecret: true,
-    read: (given) => {
-      if (given === '') return NO_CREDENTIALS
-      const { [nameKey]: accessKey, [passwordKey]: secretKey } = readObject(given)
-      return { accessKey, secretKey }
-    },
-    accepts: (value) => {
-      const { accessKey, secretKey } = (value ?? {}) as Partial<Credentials>
-      const isEmpty = accessKey === '' && secretKey === ''
-      return isEmpty || (name.accepts(accessKey) && text.accepts(secretKey))
-    },
-    write: ({ accessKey }) => (accessKey === '' ? '' : written(accessKey, '******')),
-  }
-}
-
-function readObject(given: string): Readonly<Record<string, unknown>> {
-  try {
-    return Object(JSON.parse(given))
-  } catch {
-    // A text without the fields is not accepted.
-    return {}
-  }
 }
 
 /** An empty value means `false`. */

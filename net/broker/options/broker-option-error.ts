@@ -17,11 +17,17 @@ export type BrokerOptionErrorCode =
   | 'BROKER_CHANGE_NOT_SAVED'
   /** The settings that are saved in the store are corrupt or invalid. Correct the named file. */
   | 'BROKER_SETTINGS_UNREADABLE'
+  /**
+   * The broker would be open beyond loopback, or lack a protection that its store had, but no
+   * setting asks for that. Protect it, or set `accessControl=off`.
+   */
+  | 'BROKER_UNPROTECTED'
 
 const RESPONSE_CODES: Readonly<Record<BrokerOptionErrorCode, ResponseCode>> = Object.freeze({
   BROKER_OPTION_INVALID: ResponseCode.INVALID_PARAMETER,
   BROKER_OPTION_PROTECTED: ResponseCode.NO_PERMISSION,
   BROKER_CHANGE_NOT_SAVED: ResponseCode.SYSTEM_ERROR,
+  BROKER_UNPROTECTED: ResponseCode.INVALID_PARAMETER,
   BROKER_SETTINGS_UNREADABLE: ResponseCode.SYSTEM_ERROR,
 })
 

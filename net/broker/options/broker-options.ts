@@ -15,6 +15,9 @@ export interface BrokerOptions extends DescribedBrokerOptions {
   /** How the store is kept. A broker's store expires unless it says `expire: false`.
    *  @default {} */
   readonly store?: StoreOptions | undefined
+  /** @internal The password that the name server of the same command accepts.
+   *  @default '' */
+  readonly ownNameServerSecret?: string | undefined
   /** @internal
    *  @default those that `parseBrokerConfig` has found */
   readonly origins?: SettingOrigins | undefined
@@ -23,6 +26,8 @@ export interface BrokerOptions extends DescribedBrokerOptions {
 /** @internal Where the settings come from. It travels with them, as to shards. */
 export interface SettingOrigins {
   readonly given: GivenSources
+  /** The given lines that turn a protection off, such as `aclEnable=false`. */
+  readonly offLines: readonly string[]
   /** The sources of the values that have replaced those of the start, by key. */
   readonly changed: Readonly<Record<string, SettingSource>>
   /** That of the saved settings which the values include; 0 for none. */

@@ -3,11 +3,13 @@ import { TIMER_LOG_FILE_BYTES, TIMER_SLOT_COUNT } from '../../../engine/format/t
 import { NO_CREDENTIALS } from '../../protocol/request-signature.ts'
 import { TRACE_TOPIC } from '../../protocol/system-topics.ts'
 import {
+  account,
   addressRanges,
   flag,
   logFormat,
   logLevel,
   milliseconds,
+  name,
   oneOf,
   port,
   seconds,
@@ -17,7 +19,6 @@ import {
 import { fixed, live } from '../../settings/rows.ts'
 import {
   accessMode,
-  account,
   addresses,
   addressOrNone,
   advertised,
@@ -27,7 +28,6 @@ import {
   flagOrPriority,
   host,
   labels,
-  name,
   nameServers,
   names,
   requestCodes,
@@ -135,7 +135,8 @@ export const BROKER_ROWS = {
   /** Whether a master opens the replication port, `haListenPort`. */
   haListenEnable: fixed(flag, true),
   /** IP addresses and networks of slaves that replicate without authentication. With this list, or
-   *  with `accessControl=enforce`, all other slaves have to authenticate. */
+   *  with `accessControl=enforce`, all other slaves have to authenticate. They may also register
+   *  with the name server of `agena standalone`. */
   haAllowedHosts: live(addressRanges, []),
   /** Brokers that must have a message before a `SYNC_MASTER` acknowledges it, itself included.
    *  @default 2 for a `SYNC_MASTER`, otherwise 1 */
@@ -176,15 +177,17 @@ export const BROKER_ROWS = {
    *  RocketMQ). */
   controllerHeartbeatTimeoutMs: fixed(milliseconds, 750, 'controllerHeartBeatTimeoutMills'),
   /** With a controller or `enableAutoInSyncReplicas`, the fewest brokers that must have a message
-   *  before it is acknowledged, the master included. */
-  minInSyncReplicas: fixed(wholeNumber(1), 1),
+   *  before it is acknowledged, the master included.
+   *  @default 1; 2 once three elected brokers have been in sync */
+  minInSyncReplicas: fixed(wholeNumber(1), undefined),
   /** With a controller, a slave that lags for this long leaves the in-sync set, in milliseconds
    *  (15000 in RocketMQ). */
   haLagMsMax: live(milliseconds, 500, 'haMaxTimeSlaveNotCatchup'),
 
   // ## Access control
   /** Turns on authentication and authorization. `report` lets all requests pass, and logs what
-   *  `enforce` would reject. While the broker runs, it only changes between these two.
+   *  `enforce` would reject. While the broker runs, it only changes between these two. Beyond
+   *  loopback, and for a store that had `enforce`, `off` has to be set explicitly.
    *  @default 'off', 'enforce' with `aclEnable`, `authenticationEnabled` or
    *  `authorizationEnabled` */
   accessControl: live(accessMode, undefined),
@@ -203,8 +206,8 @@ export const BROKER_ROWS = {
   authorizationWhitelist: live(requestCodes, []),
   /** A Super user, which the broker creates unless a user of that name exists. */
   initAuthenticationUser: live(account('username', 'password'), NO_CREDENTIALS),
-  /** Credentials for requests to other brokers, for example from a slave to its master. The user is
-   *  created like that of `initAuthenticationUser`. */
+  /** Credentials for requests to name servers and other brokers. The user is created like that of
+   *  `initAuthenticationUser`. */
   innerClientCredentials: live(
     account('accessKey', 'secretKey'),
     NO_CREDENTIALS,
@@ -232,7 +235,8 @@ export const BROKER_ROWS = {
   autoCreateSubscriptionGroup: live(flag, true),
   /** Most queues of a topic that is created by its first message. */
   defaultTopicQueueNums: fixed(wholeNumber(1), 8),
-  /** What clients may do with all topics: 4 read, 2 write, 6 both. */
+  /** What clients may do with all topics: 4 read, 2 write, 6 both. One-way sends, whose senders see
+   *  no rejection, are stored for another minute after a change to 4. */
   brokerPermission: live(wholeNumber(0, PERMISSION_MAX), 6),
   /** Allows topics for messages of all types, `+message.type=MIXED`. */
   enableMixedMessageType: live(flag, false),

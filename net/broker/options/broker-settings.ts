@@ -131,7 +131,7 @@ export class BrokerSettings {
         if (changed[key] === 'file') given[key] = 'file'
       }
       for (const key of ownKeys) delete changes[key]
-      const origins = { given, changed, revision: this.#saved?.revision ?? 0 }
+      const origins = { ...this.live.origins, given, changed, revision: this.#saved?.revision ?? 0 }
       this.#apply({ ...optionsOf(changes), origins })
       return overrideWarning([...overridden, ...overriddenKeys(ownKeys, given, false)], given)
     })
@@ -145,10 +145,12 @@ export class BrokerSettings {
   configure(options: BrokerOptions): Promise<void> {
     return this.#changes.run(async () => {
       const asked = { ...checkOptions(options), store: options.store ?? {} }
+      // They are about settings that only a start reads.
+      const { offLines } = this.live.origins
       const changes =
         options.origins === undefined
           ? { ...asked, origins: withSources(this.live.origins, keysOf(asked), 'temporary') }
-          : this.#withSaved(asked, options.origins)
+          : this.#withSaved(asked, { ...options.origins, offLines })
       SETTINGS.checkLive(this.live, { ...changes, ...changes.store } as Values)
       this.#apply(changes)
     })

@@ -86,7 +86,7 @@ export interface DescribedBrokerOptions extends Options {
   /** Whether a master opens the replication port, `haListenPort`.
    *  @default true */
   readonly haListenEnable?: Options['haListenEnable']
-  /** IP addresses and networks of slaves that replicate without authentication. With this list, or with `accessControl=enforce`, all other slaves have to authenticate.
+  /** IP addresses and networks of slaves that replicate without authentication. With this list, or with `accessControl=enforce`, all other slaves have to authenticate. They may also register with the name server of `agena standalone`.
    *  @default [] */
   readonly haAllowedHosts?: Options['haAllowedHosts']
   /** Brokers that must have a message before a `SYNC_MASTER` acknowledges it, itself included.
@@ -132,12 +132,12 @@ export interface DescribedBrokerOptions extends Options {
    *  @default 750 */
   readonly controllerHeartbeatTimeoutMs?: Options['controllerHeartbeatTimeoutMs']
   /** With a controller or `enableAutoInSyncReplicas`, the fewest brokers that must have a message before it is acknowledged, the master included.
-   *  @default 1 */
+   *  @default 1; 2 once three elected brokers have been in sync */
   readonly minInSyncReplicas?: Options['minInSyncReplicas']
   /** With a controller, a slave that lags for this long leaves the in-sync set, in milliseconds (15000 in RocketMQ).
    *  @default 500 */
   readonly haLagMsMax?: Options['haLagMsMax']
-  /** Turns on authentication and authorization. `report` lets all requests pass, and logs what `enforce` would reject. While the broker runs, it only changes between these two.
+  /** Turns on authentication and authorization. `report` lets all requests pass, and logs what `enforce` would reject. While the broker runs, it only changes between these two. Beyond loopback, and for a store that had `enforce`, `off` has to be set explicitly.
    *  @default 'off', 'enforce' with `aclEnable`, `authenticationEnabled` or `authorizationEnabled` */
   readonly accessControl?: Options['accessControl']
   /** RocketMQ 4's switch for authentication and authorization. Import its accounts with `agena admin importAcl`.
@@ -158,7 +158,7 @@ export interface DescribedBrokerOptions extends Options {
   /** A Super user, which the broker creates unless a user of that name exists.
    *  @default { accessKey: '', secretKey: '' } */
   readonly initAuthenticationUser?: Options['initAuthenticationUser']
-  /** Credentials for requests to other brokers, for example from a slave to its master. The user is created like that of `initAuthenticationUser`.
+  /** Credentials for requests to name servers and other brokers. The user is created like that of `initAuthenticationUser`.
    *  @default { accessKey: '', secretKey: '' } */
   readonly innerClientCredentials?: Options['innerClientCredentials']
   /** Name servers as `host:port`, or the URL of an address server. A DNS name stands for all its addresses.
@@ -185,7 +185,7 @@ export interface DescribedBrokerOptions extends Options {
   /** Most queues of a topic that is created by its first message.
    *  @default 8 */
   readonly defaultTopicQueueNums?: Options['defaultTopicQueueNums']
-  /** What clients may do with all topics: 4 read, 2 write, 6 both.
+  /** What clients may do with all topics: 4 read, 2 write, 6 both. One-way sends, whose senders see no rejection, are stored for another minute after a change to 4.
    *  @default 6 */
   readonly brokerPermission?: Options['brokerPermission']
   /** Allows topics for messages of all types, `+message.type=MIXED`.

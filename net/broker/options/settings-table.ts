@@ -94,7 +94,7 @@ export function optionsOf(values: Values, storeBefore: StoreOptions = {}): Broke
  * @throws {BrokerOptionError} `BROKER_OPTION_INVALID`
  */
 export function checkOptions(options: BrokerOptions): Values {
-  const { store, tls: _, origins: _origins, ...own } = options
+  const { store, tls: _, origins: _origins, ownNameServerSecret: _secret, ...own } = options
   if (store !== undefined) SETTINGS.checked('option store', () => parseStoreOptions(store))
   const given = Object.entries(own).filter(([, value]) => value !== undefined)
   for (const [option, value] of given) {

@@ -39,7 +39,7 @@ export class MasterRole implements Role {
   #handingOver: Promise<void> | undefined
 
   constructor(parts: MasterRoleParts) {
-    const { config, member, store, durability } = parts
+    const { member, store, durability } = parts
     this.#parts = parts
     const log = {
       get writtenOffset() {
@@ -48,7 +48,7 @@ export class MasterRole implements Role {
       // Slaves deliver and keep what is confirmed, so with sync flush it is on this disk too.
       confirmedOffset: () => durability.offset,
     }
-    const copies = member && new GroupCopies(member, config.minInSyncReplicas, log)
+    const copies = member && new GroupCopies(member, log)
     const slaves: Slaves = new Slaves({ ...parts, copies })
     this.slaves = slaves
     // One that was restored from a backup leads until a member of its set has compared the logs.
@@ -91,7 +91,8 @@ export class MasterRole implements Role {
     const { member, config } = this.#parts
     if (member === undefined) return []
     const { set } = member.view
-    const isGroup = config.totalReplicas > 1 || set.length > 1 || this.slaveIds.length > 0
+    const isGroup =
+      Math.max(config.totalReplicas, member.inSyncMin, set.length) > 1 || this.slaveIds.length > 0
     if (!isGroup || this.successors.some((id) => set.includes(id))) return []
     const text = 'has no successor: no slave is connected, in sync and able to write'
     return [failing('failover', 'NO_FAILOVER', text)]
@@ -118,7 +119,7 @@ export class MasterRole implements Role {
 
   /** Hands over when the disk is full, has failed or hangs. */
   everySecond(): void {
-    const { config, store, member, logger } = this.#parts
+    const { store, member, logger } = this.#parts
     const { obstacle } = store
     if (this.#blockedChecks === 0) this.#blockedOffset = store.log.writtenOffset
     this.#blockedChecks = obstacle === undefined ? 0 : this.#blockedChecks + 1
@@ -126,7 +127,7 @@ export class MasterRole implements Role {
     const inSync = this.successors.filter((id) => member.view.set.includes(id))
     const isOnlySlow = store.log.obstacle === undefined
     // A demoted master confirms nothing until its flush ends, so the others must do without it.
-    if (isOnlySlow && inSync.length < config.minInSyncReplicas) return
+    if (isOnlySlow && inSync.length < member.inSyncMin) return
     // Disks often stall together. A slave that has overtaken the overdue flush has a better one.
     const flushedMin = isOnlySlow ? this.#blockedOffset : 0
     const successors = inSync.filter(

@@ -100,7 +100,7 @@ export class ReplicationRows implements Capability {
   /** With fewer, sends fail. */
   get #leastCount(): number {
     const { config, member } = this.#parts
-    if (member !== undefined) return config.minInSyncReplicas
+    if (member !== undefined) return member.inSyncMin
     if (config.brokerRole !== 'SYNC_MASTER') return 1
     const { enableAutoInSyncReplicas, inSyncReplicas, minInSyncReplicas } = config
     return enableAutoInSyncReplicas ? Math.min(minInSyncReplicas, inSyncReplicas) : inSyncReplicas

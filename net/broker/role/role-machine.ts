@@ -36,6 +36,7 @@ import { takeOverLightQueues } from '../../../workers/streams/light-takeover.ts'
 import { type GroupView, isMaster } from '../../controller/replica-rules.ts'
 import { GroupMember, type MemberLog } from '../failover/group-member.ts'
 import type { BrokerConfig, BrokerOptions } from '../options/broker-options.ts'
+import { assertProtected } from '../options/guards.ts'
 import { settingsDifference, withOptions } from '../options/settings-table.ts'
 import { changeLog, finishLogChange } from '../replication/log-change.ts'
 import type { Divergence } from '../replication/log-comparison.ts'
@@ -114,7 +115,12 @@ export class RoleMachine<T extends Instance> {
     assertNoFileInTheWay({ files, layout }, 'broker')
     if (this.#config.enableLmq) await takeOverLightQueues(this.#closedStore)
     // These two also write some, and a controller may elect a member that has joined.
-    if (enableControllerMode || slaveOf !== '') checkDataForms(files, storeDirectory)
+    if (enableControllerMode || slaveOf !== '') {
+      checkDataForms(files, storeDirectory)
+      // Saved settings may still turn access control on.
+      const mayHaveSettings = this.#config.store.tier || files.exists(layout.work)
+      if (!mayHaveSettings) assertProtected(this.#config)
+    }
     if (enableControllerMode) await this.#join()
     await this.#open()
     if (this.#config.brokerRole !== 'SLAVE') await warnOfOtherName(this.#config, this.#parts.logger)

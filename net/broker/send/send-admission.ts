@@ -2,6 +2,7 @@
  * Checks which topics clients may send to, and which messages the broker takes
  * (AbstractSendMessageProcessor.msgCheck).
  */
+import { performance } from '../../../engine/base/real-timers.ts'
 import { TOPIC_MAX_BYTES_V1 } from '../../../engine/format/record-format.ts'
 import { AppendOutcome, type Store } from '../../../workers/store/store.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
@@ -31,6 +32,9 @@ import type { Send } from './send.ts'
 import { illegalCombination } from './send-failure.ts'
 import { SendTarget } from './send-target.ts'
 
+/** Twice the interval at which Java's clients ask for routes. */
+const OLD_ROUTE_MS = 60_000
+
 export interface SendAdmissionParts {
   readonly config: BrokerConfig
   readonly store: Store
@@ -45,9 +49,13 @@ export interface SendAdmissionParts {
 export class SendAdmission {
   readonly #parts: SendAdmissionParts
   readonly #targets = new Map<string, SendTarget>()
+  #isWritable: boolean
+  /** Until then, by `performance.now()`, clients may not know that the broker is read-only. */
+  #oldRoutesEndMs = 0
 
   constructor(parts: SendAdmissionParts) {
     this.#parts = parts
+    this.#isWritable = isWritablePermission(parts.config.brokerPermission)
   }
 
   /** Resolves when the topics made so far are durable: see {@link admit}. */
@@ -60,7 +68,12 @@ export class SendAdmission {
    * @returns undefined until a new topic is durable, see {@link NewTopics}
    * @throws {BrokerError} with RocketMQ's code and remark.
    */
-  admit(header: SendMessageRequestHeader, connection: Connection): SendTarget | undefined {
+  admit(
+    header: SendMessageRequestHeader,
+    connection: Connection,
+    isOneway = false,
+  ): SendTarget | undefined {
+    if (!this.#isWritable && !(isOneway && this.#mayFollowOldRoute(header.topic))) this.#reject()
     const resent = topicOfResent(this.#parts, header)
     if (resent !== undefined) return this.#targetOf(resent, undefined)
     const name = header.topic
@@ -69,6 +82,7 @@ export class SendAdmission {
 
   /** Like {@link admit} for a topic that exists. */
   admitTopic(topic: Topic): SendTarget | undefined {
+    if (!this.#isWritable) this.#reject()
     return this.#targets.get(topic.name) ?? this.#check(topic.name, () => topic)
   }
 
@@ -87,6 +101,9 @@ export class SendAdmission {
 
   /** Checks a topic again before its next message. @param topic all topics without it */
   forget(topic?: string): void {
+    const isWritable = isWritablePermission(this.#parts.config.brokerPermission)
+    if (this.#isWritable && !isWritable) this.#oldRoutesEndMs = performance.now() + OLD_ROUTE_MS
+    this.#isWritable = isWritable
     for (const name of topic === undefined ? this.#targets.keys() : [topic]) {
       const target = this.#targets.get(name)
       if (target !== undefined) target.isCurrent = false
@@ -94,15 +111,21 @@ export class SendAdmission {
     }
   }
 
+  /**
+   * A one-way sender would not learn of a rejection, and lose its messages until it has the new
+   * route. Ordered topics cannot wait for that: other clients already use another broker.
+   */
+  #mayFollowOldRoute(topic: string): boolean {
+    const isOrdered = this.#parts.topics.find(topic)?.config.order === true
+    return !isOrdered && performance.now() < this.#oldRoutesEndMs
+  }
+
+  #reject(): never {
+    throw sendingForbidden(`broker ${this.#parts.config.brokerIP1}`)
+  }
+
   #check(name: string, find: () => Topic): SendTarget | undefined {
     const { config } = this.#parts
-    // Clients learn from the route that a broker accepts no sends. As in Java, those that send
-    // anyway are served, except for ordered topics: clients that know the new route already use
-    // another broker.
-    const isOrdered = this.#parts.topics.find(name)?.config.order === true
-    if (isOrdered && !isWritablePermission(config.brokerPermission)) {
-      throw sendingForbidden(`broker ${config.brokerIP1}`)
-    }
     validateTopicName(name)
     if (isNotAllowedSendTopic(name)) {
       const remark = `clients cannot send to the internal topic ${name}`

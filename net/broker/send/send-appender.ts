@@ -58,7 +58,7 @@ export class SendAppender {
     const send = this.#send
     operation.checkDurability()
     const header = unwrapRolled(sent)
-    const target = operation.admission.admit(header, connection)
+    const target = operation.admission.admit(header, connection, isOneway(request))
     if (target === undefined) return 'topic'
     send.queueId = target.queueIdFor(header, connection, isOneway(request))
     setSend(send.source, header, request.body)

@@ -5,8 +5,10 @@ import { storeLayout } from '../../../engine/file/store-layout.ts'
 import { ThreadedStore, type ThreadedStoreOptions } from '../../../workers/store/threaded-store.ts'
 import { orClose } from '../../../workers/threads/or-close.ts'
 import { restoreIfEmpty, startTier } from '../../../workers/tier/open-tier.ts'
+import type { GuardRecord } from '../access/guard-record.ts'
 import { byteCountText } from '../base/java-text.ts'
 import type { BrokerSettings } from '../options/broker-settings.ts'
+import { assertProtected } from '../options/guards.ts'
 import { withRetention } from '../topics/library-store.ts'
 import { savedBatchTopics } from '../topics/saved-batch-topics.ts'
 
@@ -20,11 +22,15 @@ export function tierOfBroker(tier: string, brokerName: string): string {
   return SCHEME.test(tier) ? `${tier.replace(/\/+$/, '')}/${brokerName}` : resolve(tier, brokerName)
 }
 
-/** @throws {StoreError} as {@link ThreadedStore.open}; why a master cannot claim its tier */
+/**
+ * @throws {StoreError} as {@link ThreadedStore.open}; why a master cannot claim its tier
+ * @throws {BrokerOptionError} `BROKER_UNPROTECTED`
+ */
 export async function openBrokerStore(
   settings: Pick<BrokerSettings, 'live' | 'load'>,
   extras: ThreadedStoreOptions & { readonly logger: Logger },
   isOwnerReady: () => boolean,
+  guards: Pick<GuardRecord, 'check'>,
 ): Promise<ThreadedStore> {
   const config = settings.live
   const { storeDirectory: directory } = config
@@ -35,6 +41,8 @@ export async function openBrokerStore(
   }
   // A restore brings saved settings, and retention must not begin without them.
   await settings.load()
+  assertProtected(config)
+  guards.check()
   const options = { ...withRetention(config, extras.logger), ...extras, tier }
   const batchTopics = savedBatchTopics(storeLayout(directory).config)
   const store = await ThreadedStore.open(directory, options, batchTopics, false, isOwnerReady)

@@ -9,6 +9,7 @@ import { EXIT_FAILURE } from '../exit-codes.ts'
 import { failureLine, reportFailure } from '../failure.ts'
 import { outputWidth } from '../output-width.ts'
 import { printLine } from '../print-message.ts'
+import { joinRows, printNote } from '../terminal.ts'
 import { withAdvice } from './advice.ts'
 import { type AdminArguments, parseArguments } from './arguments.ts'
 import { helpOf, overview } from './help.ts'
@@ -38,7 +39,7 @@ export async function runAdmin(words: readonly string[], print: Print = printLin
   const given = understood(subcommand, isHelp ? ['--help'] : options)
   if (given.wantsHelp) return print(helpOf(subcommand, outputWidth()))
   for (const word of given.ignored) {
-    process.stderr.write(`${subcommand.name}: ignored ${word}, which belongs to no option\n`)
+    printNote(`${subcommand.name}: ignored ${word}, which belongs to no option`)
   }
   await execute(subcommand, given, print)
 }
@@ -64,7 +65,7 @@ async function execute(
     cluster,
     isJson,
     warn: (text) => {
-      if (!warnings.has(text)) process.stderr.write(`warning: ${text}\n`)
+      if (!warnings.has(text)) printNote(`warning: ${text}`)
       warnings.add(text)
     },
     hasFailed: () => reported.size > 0,
@@ -79,7 +80,7 @@ async function execute(
   }
   const show = async (value: unknown): Promise<void> => {
     const lines = isJson ? [jsonOf(value)] : subcommand.text(value, options)
-    if (lines.length > 0) await print(lines.join('\n'))
+    if (lines.length > 0) await print(joinRows(lines))
   }
   try {
     await using admin = new AdminClient({ ...cluster, logger: silentLogger })
@@ -102,6 +103,7 @@ function jsonOf(value: unknown): string {
 /** Prints the message, and ends the command as wrong arguments do. */
 function usageFailure(subcommand: Subcommand | undefined, message: string): CommanderError {
   const command = ['agena admin', subcommand?.name ?? []].flat().join(' ')
-  process.stderr.write(`error: ${message}\n(${command} --help shows how to use it)\n`)
+  printNote(`error: ${message}`)
+  printNote(`(${command} --help shows how to use it)`)
   return new CommanderError(1, 'agena.admin.usage', message)
 }

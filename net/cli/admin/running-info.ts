@@ -53,7 +53,9 @@ export function runningInfoLines(info: ConsumerRunningInfo): readonly string[] {
     ...rates,
     ...section('User Consume Info'),
     ...[...info.userConsumerInfo].map(pairLine),
-    ...(info.jstack === undefined ? [] : [...section('Consumer jstack'), info.jstack]),
+    ...(info.jstack === undefined
+      ? []
+      : [...section('Consumer jstack'), ...info.jstack.split('\n')]),
   ]
 }
 

@@ -21,7 +21,7 @@ import { brokerReload, type ConfigurableServer, type RunningSettings } from '../
 const EXAMPLES = `
 Examples:
   agena broker -n 127.0.0.1:9876                      one name server
-  agena broker -n 'ns1:9876;ns2:9876' --host 0.0.0.0  two, also of RocketMQ
+  agena broker -n 'ns1:9876;ns2:9876'                 two, also of RocketMQ
   agena broker -c /etc/rocketmq/broker.conf           the settings of a RocketMQ broker
   agena broker --slave-of 10.0.0.1:10911              a slave that replicates that broker
 

@@ -1,4 +1,4 @@
-import { Command } from 'commander'
+import { Command, Option } from 'commander'
 import { durationArgument, portArgument } from '../arguments.ts'
 import type { ConsoleArguments } from '../console.ts'
 import { nameServersOption } from '../name-servers.ts'
@@ -8,12 +8,13 @@ const EXAMPLES = `
 Examples:
   agena console                            for the cluster of 127.0.0.1:9876
   agena console -n 10.0.0.1:9876           for any RocketMQ cluster, with Java's brokers, too
-  agena console --host 0.0.0.0 --read-only for everybody in the network
+  agena console --host 0.0.0.0 --read-only --access-control off
+      for everybody in the network
 
 When it can be opened, it prints one line on standard output:
   agena ready console=http://HOST:PORT pid=N in=MS ms
 Everybody who reaches the console may change the cluster, unless the brokers have access control: it
-then asks for a user. So without that, --host needs --read-only.
+then asks for a user. So without that, --host needs --read-only and --access-control off.
 `
 
 /** `agena console`. */
@@ -34,6 +35,11 @@ export function consoleCommand(): Command {
       durationArgument,
     )
     .option('--read-only', 'reject every change')
+    .addOption(
+      new Option('--access-control <mode>', 'off lets other hosts read without a user')
+        .choices(['off', 'report', 'enforce'])
+        .env('AGENA_ACCESS_CONTROL'),
+    )
     .addHelpText('after', EXAMPLES)
     .action(async (options: ConsoleArguments) => {
       const { runConsole } = await import('../console.ts')

@@ -1,5 +1,3 @@
-import { existsSync } from 'node:fs'
-import { join } from 'node:path'
 import process from 'node:process'
 import { Command, Option } from 'commander'
 import { stderrLogger } from '../../../engine/base/logger.ts'
@@ -12,13 +10,15 @@ import { configFileOf } from '../broker-arguments.ts'
 import { type EnvironmentArguments, withEnvironment } from '../environment.ts'
 import { type ProbeArguments, withProbeOptions } from '../health/probe-arguments.ts'
 import { beginLog, type LogArguments, logSettings, withLogOptions } from '../log-arguments.ts'
+import { nameServerHome } from '../name-server-home.ts'
 import { listenerOption, setOption } from '../repeated-options.ts'
 import type { ServerProcess } from '../server-process.ts'
 
 const EXAMPLES = `
 Examples:
   agena namesrv                                on 127.0.0.1:9876
-  agena namesrv --host 0.0.0.0                 for other machines too
+  agena namesrv --host 0.0.0.0 --set brokerAllowedHosts=10.0.0.0/24
+      for other machines too; the brokers of that network may register
   agena namesrv -c /etc/rocketmq/namesrv.conf  the settings of a RocketMQ name server
   agena namesrv --listener external:9877       a second port, for clients outside a NAT
   agena namesrv --controller http://127.0.0.1:2379
@@ -30,7 +30,7 @@ Examples:
 When it accepts requests, it prints one line on standard output:
   agena ready namesrv=HOST:PORT pid=N in=MS ms
 SIGTERM and Ctrl+C stop it. SIGHUP reloads the file of -c; without one, it stops, too.
-KV configs are in memory only, unless the file of -c sets kvConfigPath.
+KV configs, and without -c changed settings, are saved in ~/namesrv.
 `
 
 const PASSWORD_VARIABLE = 'AGENA_ETCD_PASSWORD'
@@ -93,6 +93,10 @@ async function startNameServer(given: NameServerArguments): Promise<ServerProces
   const started = parseNameServerOptions(options)
   const server = await NameServer.start(options)
   server.settings.given = await sourcesOf(given)
+  const { folder } = nameServerHome(started.port)
+  if (folder !== undefined && (started.configFile ?? started.configStorePath) === undefined) {
+    await server.settings.keepIn([folder])
+  }
   return {
     server,
     facts: { namesrv: server.address },
@@ -156,13 +160,6 @@ async function readOptions(given: NameServerArguments): Promise<NameServerOption
     logger: stderrLogger,
   }
   const complete = withOverrides(named, given.set)
-  // `homedir` throws for a user without a home, as in many containers.
-  const home = process.env['HOME']
-  const javaTable = home && join(home, 'namesrv', 'kvConfig.json')
-  if (complete.kvConfigPath === undefined && javaTable && existsSync(javaTable)) {
-    stderrLogger.warn(
-      `RocketMQ's table of ordered topics is not read: set kvConfigPath=${javaTable}`,
-    )
-  }
-  return complete
+  const { kvConfigPath = nameServerHome(complete.port).kvConfigPath } = complete
+  return { ...complete, kvConfigPath }
 }

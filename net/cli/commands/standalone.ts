@@ -6,6 +6,7 @@ import type {
   BrokerConfigSources,
   ParsedBrokerConfig,
 } from '../../broker/options/broker-config.ts'
+import { isOpenByChoice } from '../../broker/options/guards.ts'
 import { shellWord } from '../../console/text/shell-word.ts'
 import type { ConfigFile } from '../../protocol/properties-file.ts'
 import { parseAddress } from '../../remoting/address.ts'
@@ -33,7 +34,7 @@ const CLUSTER_COUNT_MIN = 3
 const EXAMPLES = `
 Examples:
   agena standalone                                     data in ./agena-data
-  agena standalone --data /var/lib/agena --host 0.0.0.0
+  agena standalone --host 0.0.0.0 --set accessControl=off    open to the whole network
   agena standalone --namesrv-port 0 --broker-port 0    free ports, for a test
   agena standalone --shards 4                          four brokers, to use more cores
   agena standalone --replicas 2                        a master and two slaves
@@ -41,7 +42,7 @@ Examples:
   agena standalone -c broker.conf                      the settings of a RocketMQ broker
   agena standalone --tier s3://BUCKET/PREFIX --set brokerName=broker-a
   agena standalone --set flushDiskType=ASYNC_FLUSH --set longPollingEnable=false
-  agena standalone --host 0.0.0.0 --set brokerIP1=192.0.2.7  the broker's address for clients
+  agena standalone -c broker.conf --set brokerIP1=192.0.2.7  the broker's address for clients
 
 When clients can send and consume, it prints one line on standard output:
   agena ready namesrv=HOST:PORT broker=HOST:PORT data=DIR pid=N in=MS ms
@@ -121,12 +122,12 @@ function portOption(name: string, description: string): Option {
 /** With the web server that has the brokers' metrics, if there is one. */
 interface ServerWithWeb extends ServerProcess {
   readonly serveWeb: ServeWeb | undefined
-  readonly tls: BrokerConfig['tls']
+  readonly config: BrokerConfig
 }
 
 /** Adds a console, which is loaded when somebody opens it. */
 async function withConsole(
-  { serveWeb, tls: serverTls, ...started }: ServerWithWeb,
+  { serveWeb, ...started }: ServerWithWeb,
   { consoleHost, consoleHostName, consolePort, consoleReadOnly }: StandaloneArguments,
 ): Promise<ServerProcess> {
   if (consolePort === 0) return started
@@ -135,7 +136,8 @@ async function withConsole(
     const nameServers = [reachable(started.facts['namesrv'] ?? '')]
     return LazyConsoleServer.open({
       nameServers,
-      serverTls,
+      serverTls: started.config.tls,
+      isOpenByChoice: isOpenByChoice(started.config),
       host: consoleHost,
       isReadOnly: consoleReadOnly,
       hostNames: consoleHostName,
@@ -179,7 +181,6 @@ async function start(options: StandaloneArguments): Promise<ServerWithWeb> {
   return {
     server,
     serveWeb,
-    tls: config.tls,
     facts: { namesrv: nameServerAddress, ...facts },
     config,
     healthChecks: () => server.healthChecks(),

@@ -45,6 +45,5 @@ Next steps ("From one node to three" in docs/replication.md):
   2. agena broker --host 0.0.0.0 -c ${path ?? 'broker.conf'}
      Its first start builds the consume queues and the index.
   3. Start the other members with the same brokerName and empty folders.
-  4. When all are in sync, set minInSyncReplicas=2 and restart them one by one.
 `
 }

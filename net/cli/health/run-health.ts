@@ -12,7 +12,8 @@ import { createRequest, type RemotingCommand } from '../../remoting/remoting-com
 import { ServerList } from '../../remoting/server-list.ts'
 import { EXIT_FAILURE } from '../exit-codes.ts'
 import { givenTls } from '../given-tls.ts'
-import { printLine } from '../print-message.ts'
+import { printLine, printRow } from '../print-message.ts'
+import { printNote } from '../terminal.ts'
 import { type ServerHealth, type Survey, type SurveyOptions, survey } from './survey.ts'
 
 export interface HealthArguments extends SurveyOptions {
@@ -38,8 +39,8 @@ export async function runHealth(options: HealthArguments): Promise<void> {
     const isHealthy = failures.length === 0
     if (!isHealthy) process.exitCode = EXIT_FAILURE
     if (options.json === true) return printLine(jsonOf(found, isHealthy))
-    return printLine(
-      isHealthy ? `healthy: ${summaryOf(found.servers)}` : `unhealthy: ${failures.join('; ')}`,
+    return printRow(
+      isHealthy ? ['healthy:', summaryOf(found.servers)] : ['unhealthy:', failures.join('; ')],
     )
   }
 }
@@ -66,9 +67,7 @@ async function forget(brokerName: string, options: HealthArguments): Promise<voi
     try {
       responses.push(await client.invoke(address, request, options.timeout))
     } catch (error) {
-      process.stderr.write(
-        `name server ${address} has not forgotten ${brokerName}: ${describeError(error)}\n`,
-      )
+      printNote(`name server ${address} has not forgotten ${brokerName}: ${describeError(error)}`)
       process.exitCode = EXIT_FAILURE
     }
   }

@@ -13,7 +13,7 @@ import { formatAddress } from '../../remoting/address.ts'
 import { clusterOptions, credentialsAdvice } from '../cluster-options.ts'
 import { EXIT_FAILURE } from '../exit-codes.ts'
 import { tlsAdvice } from '../given-tls.ts'
-import { printLine } from '../print-message.ts'
+import { printLine, printRow } from '../print-message.ts'
 import { withFiles } from '../transfer/transfer-error.ts'
 import {
   BACK_TO_4,
@@ -49,7 +49,7 @@ export async function runCheck(options: CheckArguments): Promise<void> {
   if (!isReady) process.exitCode = EXIT_FAILURE
   if (options.json === true) return printLine(JSON.stringify({ isReady, findings }))
   for (const { level, code, text } of findings) {
-    await printLine(`${level.toUpperCase().padEnd('blocker'.length)}  ${text} (${code})`)
+    await printRow([`${level.toUpperCase().padEnd('blocker'.length)} `, text, `(${code})`])
   }
   await printLine(isReady ? 'ready: no blockers' : `not ready: ${blockerCount} to resolve first`)
 }

@@ -10,6 +10,7 @@ import { findStore } from '../../../engine/store/found-store.ts'
 import { manifestCopyPath } from '../../../engine/store/tier-mark.ts'
 import { AccessTables } from '../../broker/access/access-tables.ts'
 import { type BrokerConfig, settingsOf } from '../../broker/options/broker-config.ts'
+import { exposureOf } from '../../broker/options/guards.ts'
 import { AUTO, SETTINGS } from '../../broker/options/settings-table.ts'
 import { isWritablePermission } from '../../broker/topics/permission.ts'
 import {
@@ -127,6 +128,12 @@ async function* changedDefaults({ file, config, root, broker }: Facts): Findings
   if (!file.has('storePathRootDir'))
     yield step('START_OPTION', `start Agena with --data ${resolve(root)}`)
   if (!file.has('bindAddress')) yield step('START_OPTION', 'start Agena with --host 0.0.0.0')
+  const exposure = exposureOf(config)
+  if (exposure !== undefined) yield blocker('ACCESS_UNSET', `Agena would not start: ${exposure}`)
+  if (config.enableControllerMode && !file.has('minInSyncReplicas')) {
+    const fact = 'minInSyncReplicas becomes "2" once three brokers are in sync'
+    yield change('DEFAULT_DIFFERS', `${fact}: to keep RocketMQ's value, set minInSyncReplicas=1`)
+  }
   for (const [key, own] of settingsOf(config)) {
     const present = broker === undefined ? javaDefaultOf(key) : broker.settings.get(key)
     const theirs = present || JAVA_BEHAVIOR.get(key) || own

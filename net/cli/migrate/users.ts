@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import process from 'node:process'
 import { isDeepStrictEqual } from 'node:util'
 import { StoreError } from '../../../engine/base/errors.ts'
+import { FOLDER_MODE, newMode } from '../../../engine/base/new-modes.ts'
 import { pathExists } from '../../../engine/base/path-exists.ts'
 import { systemClock } from '../../../engine/base/real-timers.ts'
 import { BACKUP_SUFFIX, replaceFile } from '../../../engine/base/replace-file.ts'
@@ -32,7 +33,7 @@ import { accessFiles, filesBelow } from '../admin/families/acl-import.ts'
 import { UsageError } from '../admin/usage-error.ts'
 import { clusterOptions, givenCredentials } from '../cluster-options.ts'
 import { findLockHolder } from '../inspect/lock-holder.ts'
-import { printLine } from '../print-message.ts'
+import { printRow } from '../print-message.ts'
 import { TransferError, withFiles } from '../transfer/transfer-error.ts'
 import { type KnownNames, plainAccountsOf } from './plain-accounts.ts'
 import { ServedBroker } from './served-broker.ts'
@@ -57,7 +58,7 @@ const PERMISSION_BITS = 0o777
 export async function copyUsers(directory: string, places: UsersArguments): Promise<void> {
   const { from = directory, to = directory } = places
   const notes = await withFiles(`copy the users of ${from} to ${to}`, copy(directory, places))
-  for (const note of notes) await printLine(note)
+  for (const note of notes) await printRow([note])
 }
 
 async function copy(directory: string, { from, to = '' }: UsersArguments): Promise<string[]> {
@@ -131,7 +132,7 @@ async function copyIn(layout: StoreLayout, place: Place): Promise<string[]> {
     tables.putPolicies(subjectOf(name), policies)
   }
   const owner = await stat([layout.work, layout.config].find(pathExists) ?? layout.root)
-  await mkdir(layout.work, { recursive: true })
+  await mkdir(layout.work, { recursive: true, mode: newMode(layout.work, FOLDER_MODE) })
   await tables.save()
   await giveTo(owner, [layout.work, tables.path, tables.path + BACKUP_SUFFIX])
   return [

@@ -8,8 +8,10 @@ import type { NameServer } from '../../namesrv/index.ts'
 import type { HealthCheck } from '../../protocol/health.ts'
 import {
   besideNameServer,
+  followBrokers,
   keepNameServerIn,
   startOwnNameServer,
+  withOwnSecret,
 } from '../../standalone/own-name-server.ts'
 import { RESTART_TIMES } from '../shards/restart-policy.ts'
 import { Shard } from '../shards/shard.ts'
@@ -64,7 +66,8 @@ export class ReplicatedStandalone extends Lifecycle {
    *   then all are stopped
    */
   static async start(options: ReplicatedStandaloneOptions): Promise<ReplicatedStandalone> {
-    const { config, brokerCount, isElected, listeners, logger, namesrvPort: port } = options
+    const { brokerCount, isElected, listeners, logger, namesrvPort: port } = options
+    const config = withOwnSecret(options.config)
     if (!isElected) {
       const plan = await planReplicas(config, brokerCount - 1)
       return ReplicatedStandalone.#start(plan, { config, port, listeners, logger })
@@ -99,9 +102,9 @@ export class ReplicatedStandalone extends Lifecycle {
       }
       const stores = plan.flat().map(({ config }) => config)
       await keepNameServerIn(stores, nameServer, logger)
-      // The first broker may have saved another list.
-      const { proxyProtocolHosts } = (await started.#brokers[0]!.configs()).at(-1)!
-      nameServer.proxyHosts = () => proxyProtocolHosts
+      // The first broker may have saved other settings.
+      const present = (await started.#brokers[0]!.configs()).at(-1)!
+      followBrokers(nameServer, () => present)
       started.markOpen()
       await started.#whenFormed(logger)
       return started

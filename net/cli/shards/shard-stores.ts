@@ -4,6 +4,7 @@ import { failureAt } from '../../../engine/base/errors.ts'
 import type { LogFolderOptions } from '../../../engine/file/store-layout.ts'
 import { EXIT_FAILURE } from '../exit-codes.ts'
 import { reportFailure } from '../failure.ts'
+import { printText } from '../terminal.ts'
 import { holdsFirstStore, shardCountIn, shardDirectory } from './shard-directories.ts'
 import { shardStore } from './shard-plan.ts'
 
@@ -48,7 +49,7 @@ export async function forEachShard<T>(
 ): Promise<T[]> {
   const results: T[] = []
   for (const shard of shards) {
-    if (withHeadings) process.stdout.write(`${shard === shards[0] ? '' : '\n'}[${shard.name}]\n`)
+    if (withHeadings) printText(`${shard === shards[0] ? '' : '\n'}[${shard.name}]\n`)
     try {
       results.push(await work(shard))
     } catch (error) {

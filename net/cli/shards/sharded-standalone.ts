@@ -4,8 +4,10 @@ import type { NameServer } from '../../namesrv/index.ts'
 import type { HealthCheck } from '../../protocol/health.ts'
 import {
   besideNameServer,
+  followBrokers,
   keepNameServerIn,
   startOwnNameServer,
+  withOwnSecret,
 } from '../../standalone/own-name-server.ts'
 import { ShardGroup, type ShardGroupOptions } from './shard-group.ts'
 
@@ -27,7 +29,8 @@ export class ShardedStandalone extends Lifecycle {
    * @throws {AgenaError} as {@link NameServer.start} and {@link ShardGroup.start}
    */
   static async start(options: ShardedStandaloneOptions): Promise<ShardedStandalone> {
-    const { config, listeners, logger, namesrvPort: port } = options
+    const { listeners, logger, namesrvPort: port } = options
+    const config = withOwnSecret(options.config)
     let shards: ShardGroup | undefined
     const portOf = (address: string) => shards?.portOf(address)
     const nameServer = await startOwnNameServer({ config, port, listeners, logger, portOf })
@@ -36,7 +39,7 @@ export class ShardedStandalone extends Lifecycle {
       const adapt = (changed: BrokerOptions) => besideNameServer(changed, nameServer)
       const common = { ...config, namesrvAddresses }
       shards = await ShardGroup.start({ ...options, config: common, adapt })
-      nameServer.proxyHosts = () => (shards?.runningSettings[0] ?? config).proxyProtocolHosts
+      followBrokers(nameServer, () => shards?.runningSettings[0] ?? config)
       await keepNameServerIn(shards.configs, nameServer, logger)
       return new ShardedStandalone(nameServer, shards)
     } catch (error) {

@@ -9,6 +9,7 @@ import { listStates, loadState, SharedManifest } from '../../../workers/tier/sha
 import { parseBrokerConfig } from '../../broker/options/broker-config.ts'
 import { configFileOf } from '../broker-arguments.ts'
 import { type ByteProgress, createByteProgress } from '../byte-progress.ts'
+import { printText } from '../terminal.ts'
 import { TransferError } from '../transfer/transfer-error.ts'
 
 /** The number of a manifest, or a time. */
@@ -56,7 +57,7 @@ export async function runOnTier(
       manifest,
       download: (name, task) => download(objects, { ...options, name }, task),
     })
-    process.stdout.write(options.json === true ? `${JSON.stringify(json, undefined, 2)}\n` : text)
+    printText(options.json === true ? `${JSON.stringify(json, undefined, 2)}\n` : text)
   } finally {
     objects.close()
   }

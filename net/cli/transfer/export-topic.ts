@@ -3,7 +3,6 @@
  * next start would have, also if they are neither flushed nor in a queue file yet.
  */
 
-import process from 'node:process'
 import { StoreError, systemErrorCode } from '../../../engine/base/errors.ts'
 import { systemClock } from '../../../engine/base/real-timers.ts'
 import { nodeFileSystem } from '../../../engine/file/node-file-system.ts'
@@ -25,6 +24,7 @@ import { savedLifetimeMs } from '../../broker/topics/saved-lifetime.ts'
 import { exitWithOutput } from '../output-errors.ts'
 import { printLine } from '../print-message.ts'
 import { shardStoresOf } from '../shards/shard-stores.ts'
+import { printNote } from '../terminal.ts'
 import { exportedLine } from './exported-message.ts'
 import { TransferError } from './transfer-error.ts'
 
@@ -208,7 +208,7 @@ function warnOfTier(
   if (queues.every(({ minOffset }) => minOffset <= wanted)) return
   const fact = `the oldest messages of ${topic} have left ${directory}, and are not exported`
   const advice = 'for those in its tier, export the result of "agena store tier fetch --detach"'
-  process.stderr.write(`${fact}: ${advice}\n`)
+  printNote(`${fact}: ${advice}`)
 }
 
 function unknown({ directory, topic, queueId }: ExportRequest): TransferError {

@@ -1,6 +1,5 @@
 /** Appends exported messages to a store. */
 import { isUtf8 } from 'node:buffer'
-import process from 'node:process'
 import { addAbortSignal, type Readable } from 'node:stream'
 import { describeError, failureAt } from '../../../engine/base/errors.ts'
 import { counted } from '../../../engine/base/printable.ts'
@@ -14,6 +13,7 @@ import { type LogStore, openStoreOf } from '../../../workers/library/log-store.t
 import { TextEncodingError } from '../../protocol/text-encoding.ts'
 import { inputLines } from '../input-lines.ts'
 import { shardStoresOf } from '../shards/shard-stores.ts'
+import { printNote } from '../terminal.ts'
 import { existingSizes } from './existing-sizes.ts'
 import { type ImportedMessage, importedMessage, type StoreOwner } from './imported-message.ts'
 import { TransferError } from './transfer-error.ts'
@@ -152,7 +152,7 @@ class BatchAppender {
 }
 
 function warnUser(sentence: string): void {
-  process.stderr.write(`${sentence}\n`)
+  printNote(sentence)
 }
 
 interface JsonLine {

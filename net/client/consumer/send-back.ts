@@ -152,6 +152,7 @@ export class SendBack {
       isBatch: false,
       ...tries,
     }
-    await this.#pipeline.send(outgoing, { timeoutMs: SEND_COPY_TIMEOUT_MS })
+    // A missing slave must not block retries, nor store the copy again with each attempt.
+    await this.#pipeline.send(outgoing, { timeoutMs: SEND_COPY_TIMEOUT_MS, acceptsAnyStatus: true })
   }
 }

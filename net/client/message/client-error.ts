@@ -1,5 +1,6 @@
 import { AgenaError } from '../../../engine/base/errors.ts'
-import type { BatchSendResult } from './message.ts'
+import { ResponseCode } from '../../protocol/response-code.ts'
+import type { BatchSendResult, SendResult } from './message.ts'
 
 /**
  * Codes of {@link ClientError}. They do not change between major versions, messages may.
@@ -34,6 +35,10 @@ export type ClientErrorCode =
   /** A broker or name server responded with an error. Look up `responseCode`; the message has the
    *  server's remark. */
   | 'CLIENT_REQUEST_REFUSED'
+  /** The broker has stored the message, but without the configured flush or replicas, so a failure
+   *  can lose it. `result` has its place and status. Check the broker's disk and slaves. Sending it
+   *  again can cause a duplicate. */
+  | 'CLIENT_SEND_NOT_DURABLE'
   /** A local transaction has run, but the broker has rejected its commit or rollback: a check or an
    *  operator has decided otherwise, or the half message is gone. After a commit, send the message
    *  again. Let `checkTransaction` return `unknown` while a transaction may still run. */
@@ -77,6 +82,7 @@ export interface ClientErrorFacts {
   readonly responseCode?: number | undefined
   readonly brokersTried?: readonly string[] | undefined
   readonly batchesStored?: readonly BatchSendResult[] | undefined
+  readonly result?: SendResult | undefined
   readonly cause?: unknown
 }
 
@@ -89,11 +95,29 @@ export class ClientError extends AgenaError<ClientErrorCode> {
   readonly brokersTried: readonly string[]
   /** Results of the parts of a batch before the one that failed. Later parts were not sent. */
   readonly batchesStored: readonly BatchSendResult[]
+  /** The stored message with `CLIENT_SEND_NOT_DURABLE`. A batch has its ids joined by commas. */
+  readonly result: SendResult | undefined
 
   constructor(code: ClientErrorCode, message: string, facts: ClientErrorFacts = {}) {
     super(code, message, facts.cause === undefined ? undefined : { cause: facts.cause })
     this.responseCode = facts.responseCode
     this.brokersTried = facts.brokersTried ?? []
     this.batchesStored = facts.batchesStored ?? []
+    this.result = facts.result
   }
+}
+
+/** @internal The error for a message that is stored with another status than `SEND_OK`. */
+export function notDurable(result: SendResult): ClientError {
+  const { queue, status } = result
+  const [lack, remedy] =
+    status === 'FLUSH_DISK_TIMEOUT'
+      ? ['is not flushed', 'check its disk, or raise syncFlushTimeout']
+      : ['lacks replicas', 'check its slaves with "agena health"']
+  const message = `the message is stored on ${queue.brokerName}, but ${lack} (${status}): ${remedy}`
+  return new ClientError('CLIENT_SEND_NOT_DURABLE', message, {
+    responseCode: ResponseCode[status === 'SEND_OK' ? 'SUCCESS' : status],
+    brokersTried: [queue.brokerName],
+    result,
+  })
 }

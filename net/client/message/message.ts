@@ -65,10 +65,10 @@ export interface SendOptions {
 }
 
 /**
- * Durability of a stored message. `SEND_OK`: as safe as the broker's settings demand. With every
- * other status it is stored as well, but with `FLUSH_DISK_TIMEOUT` the disk, and with
- * `FLUSH_SLAVE_TIMEOUT` a replica, has not confirmed it in time; with `SLAVE_NOT_AVAILABLE` there
- * is no replica to do so.
+ * Durability of a stored message. A send resolves only with `SEND_OK`: as safe as the broker's
+ * settings demand. The others are in the `result` of the error `CLIENT_SEND_NOT_DURABLE`: with
+ * `FLUSH_DISK_TIMEOUT` the disk, and with `FLUSH_SLAVE_TIMEOUT` a replica, has not confirmed the
+ * message in time; with `SLAVE_NOT_AVAILABLE` there is no replica to do so.
  */
 export type SendStatus =
   'SEND_OK' | 'FLUSH_DISK_TIMEOUT' | 'FLUSH_SLAVE_TIMEOUT' | 'SLAVE_NOT_AVAILABLE'

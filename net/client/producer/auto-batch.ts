@@ -1,9 +1,10 @@
 import { clearTimeout, setTimeout } from '../../../engine/base/real-timers.ts'
 import { AsyncScope } from '../instance/async-scope.ts'
+import { ClientError, notDurable } from '../message/client-error.ts'
 import type { BatchSendResult, Message, SendOptions, SendResult } from '../message/message.ts'
 import { type MessageQueue, queueKey } from '../message/message-queue.ts'
 import { isRetryTopic } from '../message/resource-name.ts'
-import { sendPart, splitBatch } from './batch-split.ts'
+import { batchResultOf, sendPart, splitBatch } from './batch-split.ts'
 import { isDelayed } from './delivery-time.ts'
 import type { BatchEntry } from './outgoing-message.ts'
 import type { Outcome } from './producer-call.ts'
@@ -88,7 +89,10 @@ export class AutoBatch {
       const stored = await sendPart(part, plan, this.#pipeline)
       for (const [at, entry] of part.entries()) outcomes.get(entry)?.resolve(resultAt(stored, at))
     } catch (error) {
-      for (const entry of part) outcomes.get(entry)?.reject(error as Error)
+      const stored = error instanceof ClientError && error.result && batchResultOf(error.result)
+      for (const [at, entry] of part.entries()) {
+        outcomes.get(entry)?.reject(stored ? notDurable(resultAt(stored, at)) : (error as Error))
+      }
     } finally {
       for (const entry of part) this.#pendingBytes -= entry.bytes.length
     }

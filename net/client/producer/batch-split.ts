@@ -5,7 +5,7 @@
 
 import { describeError } from '../../../engine/base/errors.ts'
 import { ClientError } from '../message/client-error.ts'
-import type { BatchSendResult } from '../message/message.ts'
+import type { BatchSendResult, SendResult } from '../message/message.ts'
 import { type BatchEntry, batchOf } from './outgoing-message.ts'
 import type { SendPlan } from './send.ts'
 import type { SendPipeline } from './send-pipeline.ts'
@@ -38,9 +38,17 @@ export async function sendPart(
   plan: SendPlan,
   pipeline: SendPipeline,
 ): Promise<BatchSendResult> {
-  const part = batchOf(entries)
-  const { messageId: _, offsetMessageId, ...place } = await pipeline.send(part, plan)
-  return { messageIds: part.messageIds, offsetMessageIds: offsetMessageId.split(','), ...place }
+  return batchResultOf(await pipeline.send(batchOf(entries), plan))
+}
+
+/** @param result of a batch, with its ids joined by commas */
+export function batchResultOf(result: SendResult): BatchSendResult {
+  const { messageId, offsetMessageId, ...place } = result
+  return {
+    messageIds: messageId.split(','),
+    offsetMessageIds: offsetMessageId.split(','),
+    ...place,
+  }
 }
 
 /**
@@ -70,6 +78,12 @@ function partFailed(
 ): ClientError {
   const part = batchesStored.length + 1
   const message = `part ${part} of ${partCount} of a batch: ${describeError(cause)}`
-  const { brokersTried, code, responseCode } = cause
-  return new ClientError(code, message, { batchesStored, brokersTried, cause, responseCode })
+  const { brokersTried, code, responseCode, result } = cause
+  return new ClientError(code, message, {
+    batchesStored,
+    brokersTried,
+    cause,
+    responseCode,
+    result,
+  })
 }

@@ -50,7 +50,7 @@ export function openTrace(owner: TraceOwner, client: ClientConfig): TraceDispatc
   const pipeline = new SendPipeline(instance, config)
   const send = async ({ body, keys }: TraceMessage): Promise<void> => {
     const outgoing = prepareMessage({ topic, body, keys }, undefined, ids, config)
-    await pipeline.send(outgoing, { timeoutMs: SEND_TIMEOUT_MS })
+    await pipeline.send(outgoing, { timeoutMs: SEND_TIMEOUT_MS, acceptsAnyStatus: true })
   }
   return new TraceDispatcher({ topic, instance, send, logger })
 }

@@ -62,7 +62,7 @@ interface ProducerInternals {
   /** Runs `work` so that a close waits for its end. */
   readonly track: <T>(work: () => Promise<T>) => Promise<T>
   /** Sends a message alone, with properties whose names applications may not use. Calls `onId` with
-   *  its unique id before each attempt that has a new one. */
+   *  its unique id before each attempt that has a new one. Resolves with any status. */
   readonly sendWith: (
     message: SendableMessage,
     options: SendOptions,
@@ -149,11 +149,13 @@ export class Producer extends BackgroundLifecycle {
   }
 
   /**
-   * Sends a message and resolves when a broker has stored it. Queues are used by round robin, and a
-   * failed send is tried again on other brokers, unless `options` choose a queue. The body may
-   * change when the call has resolved or failed. After a timeout, the message may still be stored.
+   * Sends a message and resolves when it is stored, flushed and replicated as the broker's settings
+   * demand. Queues are used by round robin, and a failed send is tried again on other brokers,
+   * unless `options` choose a queue. The body may change when the call has resolved or failed.
+   * After a timeout, the message may still be stored.
    * @throws {ClientError} `CLIENT_MESSAGE_ILLEGAL`, `CLIENT_OPTION_INVALID`,
-   *   `CLIENT_SEND_FORBIDDEN`, `CLIENT_TOPIC_NOT_FOUND`, and as any request
+   *   `CLIENT_SEND_FORBIDDEN`, `CLIENT_SEND_NOT_DURABLE`, `CLIENT_TOPIC_NOT_FOUND`, and as any
+   *   request
    */
   send(message: SendableMessage, options: SendOptions = NO_OPTIONS): Promise<SendResult> {
     if (SEND_CHANNEL.hasSubscribers) {
@@ -316,7 +318,10 @@ export class Producer extends BackgroundLifecycle {
           const outgoing = this.#prepare(withSystemProperties(given!, properties), options, {
             next,
           })
-          return this.#pipeline.send(outgoing, this.#plan(given!, options))
+          return this.#pipeline.send(outgoing, {
+            ...this.#plan(given!, options),
+            acceptsAnyStatus: true,
+          })
         })
       },
     }

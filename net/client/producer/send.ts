@@ -7,7 +7,7 @@ import { AsyncScope } from '../instance/async-scope.ts'
 import type { ClientCounters } from '../instance/client-stats.ts'
 import { isServerAway, reachedNoBroker } from '../instance/remote-failure.ts'
 import { retryPauseMs } from '../instance/retry-while-away.ts'
-import { ClientError } from '../message/client-error.ts'
+import { ClientError, notDurable } from '../message/client-error.ts'
 import type { SendResult } from '../message/message.ts'
 import type { MessageQueue } from '../message/message-queue.ts'
 import { type BodyCopies, needsCopy } from './body-copies.ts'
@@ -28,6 +28,8 @@ export interface SendPlan {
   readonly choice?: QueueChoice | undefined
   /** Whether the send ends, without a result, when its request is written. @default false */
   readonly isOneway?: boolean
+  /** Whether a stored message resolves with any status. @default only with `SEND_OK` */
+  readonly acceptsAnyStatus?: boolean
   /** The send keeps its place until this resolves, and fails if it rejects. */
   readonly after?: Promise<unknown> | undefined
 }
@@ -192,6 +194,9 @@ export class Send implements AttemptListener {
   #resolve(receipt: SendResult | undefined): void {
     // Only a response shows that its request is written.
     if (this.#copy !== undefined && this.#attemptCount === 1) this.#owner.copies.recycle(this.#copy)
+    if (receipt !== undefined && receipt.status !== 'SEND_OK' && !this.plan.acceptsAnyStatus) {
+      return this.reject(notDurable(receipt))
+    }
     this.#outcome.resolve(receipt)
     this.#end(true)
   }

@@ -229,7 +229,6 @@ export class World<Servers extends Deployment = Deployment> implements AsyncDisp
     }
     const result = await attempt(() => producer.send(content, { queue }))
     if (result instanceof Error) return result.message
-    if (result.status !== 'SEND_OK') return result.status
     const physicalOffset = physicalOffsetOf(result)
     message.fate = 'required'
     message.physicalOffset = physicalOffset

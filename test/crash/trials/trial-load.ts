@@ -67,7 +67,6 @@ export class TrialLoad {
       const sentMs = performance.now()
       try {
         const sent = await producer.send({ topic: TOPIC, body }, { shardingKey: String(key) })
-        if (sent.status !== 'SEND_OK') continue
         const { queue, queueOffset } = sent
         this.acknowledged.set(body, `${queue.queueId} ${queueOffset}`)
         this.#ends.set(queue.queueId, Math.max(queueOffset + 1, this.#ends.get(queue.queueId) ?? 0))

@@ -30,7 +30,7 @@ export class EtcdControl implements Control, AsyncDisposable {
   }
 
   async startNameServer(): Promise<void> {
-    const place = { host: this.#host, port: this.port }
+    const place = { host: this.#host, port: this.port, accessControl: 'off' as const }
     this.#server = await NameServer.start({ ...place, controllerEtcdUrls: [this.etcd.url] })
   }
 

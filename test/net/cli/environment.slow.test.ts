@@ -1,5 +1,5 @@
 /** Servers that get everything from their environment. */
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { AgenaProcess, runAgena } from '../../helpers/agena-process.ts'
@@ -78,22 +78,6 @@ test('a name server, also with the variables that it had before', async () => {
   expect(settings).toMatch(/controllerEtcdUser\W+agena\b/)
   expect(settings + server.stderr).not.toContain('hunter2')
   expect(namesWarnedOf(server, env)).toEqual(['AGENA_BROKER_NAME'])
-})
-
-test("a name server warns of RocketMQ's table in the home folder, unless it has one", async () => {
-  using home = temporaryFolder('environment')
-  const table = join(home.path, 'namesrv', 'kvConfig.json')
-  async function logOf(...words: string[]) {
-    const env = { HOME: home.path, AGENA_LISTEN_PORT: '0' }
-    await using server = new AgenaProcess(['namesrv', ...words], { env })
-    await server.ready()
-    return (await server.stop()).stderr
-  }
-  expect(await logOf()).not.toContain('ordered topics')
-  mkdirSync(join(home.path, 'namesrv'))
-  writeFileSync(table, '{"configTable":{}}')
-  expect(await logOf()).toContain(`ordered topics is not read: set kvConfigPath=${table}`)
-  expect(await logOf('--set', `kvConfigPath=${table}`)).not.toContain('ordered topics')
 })
 
 test('--auto-address gives way to a variable, as the command of the image must', async () => {

@@ -60,6 +60,14 @@ test('a change of the flush mode comes with its remedy, in both directions', asy
   expect(await check('flushDiskType=SYNC_FLUSH', agena, ['--back', '5'])).not.toContain('flush')
 })
 
+test('a start that would be open by accident is a blocker', async () => {
+  const address = await brokerWith('')
+  expect(await check('', address)).toMatch(/^BLOCKER.*accessControl=off.*ACCESS_UNSET/m)
+  for (const file of ['aclEnable=false', 'accessControl=off', 'bindAddress=127.0.0.1']) {
+    expect(await check(file, address)).not.toContain('ACCESS_UNSET')
+  }
+})
+
 test('the file of another broker is a blocker', async () => {
   const address = await brokerWith('brokerName=a')
   expect(await check('brokerName=b', address)).toMatch(/^BLOCKER.*brokerName=a/m)

@@ -99,7 +99,8 @@ test('both brokers check the user of a forwarded recall', async () => {
 
 test('a broker whose own user is rejected says so', async () => {
   const innerClientCredentials = { accessKey: 'brokers', secretKey: 'brokers-password' }
-  await using first = await SecuredBroker.start({ brokerName: 'a', innerClientCredentials })
+  const open = { innerClientCredentials, haAllowedHosts: ['127.0.0.1'] }
+  await using first = await SecuredBroker.start({ ...open, brokerName: 'a' })
   const namesrvAddresses = [first.running.server.nameServerAddress]
   await using second = await SecuredBroker.start({ brokerName: 'b', namesrvAddresses })
   using endpoint = new GrpcClient(first.running.server.grpcAddress, { credentials: ROOT })

@@ -34,7 +34,11 @@ const group = { name: 'G' }
 const AT_B = { messageQueue: { topic, broker: { name: 'b' } } }
 const NO_WAIT = { longPollingTimeout: {} }
 const HALF = { messageType: 'TRANSACTION' }
-const SECURED = { accessControl: 'enforce', initAuthenticationUser: ROOT } as const
+const SECURED = {
+  accessControl: 'enforce',
+  initAuthenticationUser: ROOT,
+  haAllowedHosts: ['127.0.0.1'],
+} as const
 
 async function start(options: BrokerOptions = {}) {
   const a = await RunningStandalone.start({ ...options, brokerName: 'a' })

@@ -15,7 +15,8 @@ const INNER = { accessKey: 'brokers', secretKey: 'brokers-password' }
 const ALICE = { accessKey: 'alice', secretKey: 'alice-password' }
 
 async function start(ofFirst: BrokerOptions = {}, ofSecond = ofFirst) {
-  const a = await SecuredBroker.start({ ...ofFirst, brokerName: 'a' })
+  const haAllowedHosts = ['127.0.0.1']
+  const a = await SecuredBroker.start({ ...ofFirst, brokerName: 'a', haAllowedHosts })
   onTestFinished(() => a[Symbol.asyncDispose]())
   const namesrvAddresses = [a.running.server.nameServerAddress]
   const b = await SecuredBroker.start({ ...ofSecond, brokerName: 'b', namesrvAddresses })

@@ -88,6 +88,7 @@ test('settings are listed as Java lists them', () => {
   const settings = new NameServerSettings(parseNameServerOptions({ port: 1, kvConfigPath: '/k' }))
   expect(settings.format().split('\n')).toEqual([
     'bindAddress=127.0.0.1',
+    'brokerAllowedHosts=',
     'configBlackList=configBlackList;configStorePath;kvConfigPath',
     'deleteTopicWithBrokerRegistration=false',
     'enableAllTopicList=true',

@@ -26,7 +26,7 @@ import { temporaryFolder } from '../../helpers/temporary-folder.ts'
 const TIMEOUT_MS = 5000
 
 function start(dataDirectory: string, ...overrides: string[]): Promise<Standalone> {
-  const small = ['mappedFileSizeCommitLog=1048576', 'maxIndexNum=1000']
+  const small = ['mappedFileSizeCommitLog=1048576', 'maxIndexNum=1000', 'accessControl=off']
   const everywhere = { host: '0.0.0.0', namesrvPort: 0, brokerPort: 0 }
   return startStandalone({ dataDirectory, ...everywhere, overrides: [...small, ...overrides] })
 }

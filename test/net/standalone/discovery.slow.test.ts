@@ -62,7 +62,12 @@ test('TLS checks the DNS name, not the address that it was resolved to', async (
   await using issuer = await Issuer.make()
   const { certPath, keyPath } = await issuer.issue('ns')
   const tls = { serverCertPath: certPath, serverKeyPath: keyPath }
-  await using server = await NameServer.start({ host: '0.0.0.0', port: 0, tls })
+  await using server = await NameServer.start({
+    host: '0.0.0.0',
+    port: 0,
+    accessControl: 'off',
+    tls,
+  })
   fakeDns({ ns: ['127.0.0.2', '127.0.0.3'], other: ['127.0.0.2', '127.0.0.3'] })
   const ca = await readFile(issuer.caPath)
   const brokersAt = async (name: string) => {

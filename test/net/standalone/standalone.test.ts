@@ -31,6 +31,7 @@ test.runIf(hasLoopbackRange)(
     await using running = await RunningStandalone.start({
       brokerIP1: 'auto',
       listenHost: '0.0.0.0',
+      accessControl: 'off',
     })
     const { port } = parseAddress(running.server.brokerAddress)
     const sent = await running.ask(RequestCode.SEND_MESSAGE_V2, sendFields('T'))
@@ -46,6 +47,7 @@ test.runIf(hasLoopbackRange)(
 test.runIf(hasLoopbackRange)('otherwise every client gets the same one', async () => {
   await using running = await RunningStandalone.start({
     listenHost: '0.0.0.0',
+    accessControl: 'off',
     brokerIP1: '127.0.0.1',
   })
   const seen = await Promise.all(

@@ -80,7 +80,10 @@ export const brokerFeatureCommands = [
       answers.flatMap((answer) => {
         const { text } = answer
         const missing = `Broker[${answer.broker}] has no cold ctr table !`
-        return [titleOf(answer, broker), text === undefined ? missing : withTimes(text)]
+        return [
+          titleOf(answer, broker),
+          ...(text === undefined ? [missing] : withTimes(text).split('\n')),
+        ]
       }),
   }),
   subcommand({

@@ -38,7 +38,7 @@ export const logFileCommands = [
     text: ({ filterData, queueData, subscriptionData, ...ends }, { offset }) => [
       ...(subscriptionData === undefined
         ? []
-        : ['Subscription data: ', prettyJson(subscriptionData), LINE]),
+        : ['Subscription data: ', ...prettyJson(subscriptionData).split('\n'), LINE]),
       ...(filterData === undefined ? [] : ['Filter data: ', filterData, LINE]),
       'Queue data: ',
       `max: ${ends.maxQueueIndex}, min: ${ends.minQueueIndex}`,

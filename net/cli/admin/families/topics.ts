@@ -74,7 +74,7 @@ export const topicCommands = [
     options: { topic: TOPIC_OPTION, isTable: flag('l', 'list', 'as a table') },
     ask: async (admin, { topic }) => TopicRouteData.write(await admin.topics.route(topic)),
     text: (route, { isTable }) =>
-      isTable ? routeTable(TopicRouteData.read(route, '')) : [prettyJson(route)],
+      isTable ? routeTable(TopicRouteData.read(route, '')) : prettyJson(route).split('\n'),
   }),
   subcommand({
     name: 'topicClusterList',

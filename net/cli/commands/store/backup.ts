@@ -7,6 +7,7 @@ import {
   logFoldersOf,
   withLogFolderOptions,
 } from '../../log-folder-arguments.ts'
+import { printText } from '../../terminal.ts'
 
 const EXAMPLES = `
 The store may be in use by a broker or program. The copy has every message acknowledged before
@@ -75,8 +76,7 @@ async function backUp(directory: string, target: string, options: BackupArgument
   for (const [index, { startOffset, endOffset }] of logs.entries()) {
     const place =
       shards.length > 0 ? join(target, relative(directory, shards[index]!.directory)) : target
-    process.stdout.write(`${place} has the log from offset ${startOffset} to ${endOffset}\n`)
-    if (files.exists(manifestCopyPath(storeLayout(place))))
-      process.stdout.write(tierNote(startOffset))
+    printText(`${place} has the log from offset ${startOffset} to ${endOffset}\n`)
+    if (files.exists(manifestCopyPath(storeLayout(place)))) printText(tierNote(startOffset))
   }
 }

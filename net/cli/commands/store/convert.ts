@@ -4,6 +4,7 @@ import type { Command } from 'commander'
 import type { ConfigFile } from '../../../protocol/properties-file.ts'
 import { configFileOf } from '../../broker-arguments.ts'
 import { createStoreCommand } from '../../log-folder-arguments.ts'
+import { printText } from '../../terminal.ts'
 
 const EXAMPLES = `
 For a store that RocketMQ wrote with enableDLegerCommitLog=true. Its broker must be stopped. The
@@ -63,9 +64,9 @@ async function convert(
   } finally {
     progress.end()
   }
-  process.stdout.write(findings)
-  if (target === undefined) process.stdout.write('dry run: nothing was written\n')
-  else process.stdout.write(`converted into ${target}\n${await writeSettings(file, target)}`)
+  printText(findings)
+  if (target === undefined) printText('dry run: nothing was written\n')
+  else printText(`converted into ${target}\n${await writeSettings(file, target)}`)
 }
 
 /** @returns the next steps */

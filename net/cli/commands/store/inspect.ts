@@ -1,4 +1,3 @@
-import process from 'node:process'
 import type { Command } from 'commander'
 import {
   createStoreCommand,
@@ -7,6 +6,7 @@ import {
   withLogFolderOptions,
 } from '../../log-folder-arguments.ts'
 import { outputWidth } from '../../output-width.ts'
+import { printText } from '../../terminal.ts'
 
 const EXAMPLES = `
 The command changes nothing, and can run beside a broker. With shards, it shows one after the
@@ -36,12 +36,12 @@ async function inspect(directory: string, { json, ...log }: InspectArguments): P
   const shards = await shardStoresOf(directory, folders)
   const inspectOne = (store: { directory: string; folders: typeof folders }) => {
     const inspection = inspectStore(store.directory, store.folders)
-    if (json !== true) process.stdout.write(formatInspection(inspection, outputWidth()))
+    if (json !== true) printText(formatInspection(inspection, outputWidth()))
     return inspection
   }
   const found =
     shards.length === 0
       ? inspectOne({ directory, folders })
       : { directory, shards: await forEachShard(shards, { withHeadings: !json }, inspectOne) }
-  if (json === true) process.stdout.write(`${JSON.stringify(found, undefined, 2)}\n`)
+  if (json === true) printText(`${JSON.stringify(found, undefined, 2)}\n`)
 }

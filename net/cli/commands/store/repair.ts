@@ -1,4 +1,3 @@
-import process from 'node:process'
 import type { Command } from 'commander'
 import { StoreError } from '../../../../engine/base/errors.ts'
 import {
@@ -8,6 +7,7 @@ import {
   withLogFolderOptions,
 } from '../../log-folder-arguments.ts'
 import type { ShardStore } from '../../shards/shard-stores.ts'
+import { printText } from '../../terminal.ts'
 
 const EXAMPLES = `
 For a store that cannot be opened because its log is corrupt. The log is truncated there. The rest
@@ -47,7 +47,7 @@ async function repair(directory: string, options: RepairArguments): Promise<void
   if (shards.length === 0) return repairOne({ directory, folders }, options)
   await forEachShard(shards, { withHeadings: true }, async (shard) => {
     if (options.newLog !== true || (await lacksLog(shard))) await repairOne(shard, options)
-    else process.stdout.write('nothing to repair: its log is not missing\n')
+    else printText('nothing to repair: its log is not missing\n')
   })
 }
 
@@ -76,11 +76,11 @@ async function repairOne(
   if (options.newLog === true) {
     const { beginNewLog } = await import('../../../../engine/store/new-log.ts')
     const moved = beginNewLog(nodeFileSystem(), directory, { isDryRun, folders })
-    process.stdout.write(formatNewLog(moved, { isDryRun }))
+    printText(formatNewLog(moved, { isDryRun }))
     return
   }
   const isWholeLog = options.all === true
   const found = repairStore(nodeFileSystem(), directory, { isDryRun, isWholeLog, folders })
-  process.stdout.write(formatRepair(found, { isDryRun }))
+  printText(formatRepair(found, { isDryRun }))
   if (found.error !== undefined) throw found.error
 }

@@ -11,6 +11,7 @@ import {
   withLogFolderOptions,
 } from '../../log-folder-arguments.ts'
 import type { ShardStore } from '../../shards/shard-stores.ts'
+import { printText } from '../../terminal.ts'
 
 const EXAMPLES = `
 A running broker hashes full segments. Those are compared with their hashes, which cover every byte.
@@ -49,7 +50,7 @@ async function verify(directory: string, options: VerifyArguments): Promise<void
     shards.length === 0
       ? await verifyOne({ directory, folders }, options)
       : await verifyShards(directory, shards, options)
-  if (options.json === true) process.stdout.write(`${JSON.stringify(report, undefined, 2)}\n`)
+  if (options.json === true) printText(`${JSON.stringify(report, undefined, 2)}\n`)
 }
 
 async function verifyShards(
@@ -73,7 +74,7 @@ async function verifyShards(
   if (isDamaged) process.exitCode = 1
   const isStarting = reports.every(({ startError }) => startError === undefined)
   const verdict = isDamaged ? 'DAMAGED' : isStarting ? 'no corruption' : 'DOES NOT START'
-  if (withHeadings) process.stdout.write(`\n[all shards]\n${verdict}\n`)
+  if (withHeadings) printText(`\n[all shards]\n${verdict}\n`)
   return { directory, isDamaged, shards: reports }
 }
 
@@ -95,6 +96,6 @@ async function verifyOne(
   }).finally(() => progress.end())
   const report = verificationReport(directory, verification)
   if (report.isDamaged || report.startError !== undefined) process.exitCode = 1
-  if (options.json !== true) process.stdout.write(formatVerification(report))
+  if (options.json !== true) printText(formatVerification(report))
   return report
 }

@@ -75,7 +75,9 @@ export function GroupScreen({ name }: { readonly name: string }) {
           action="delete-group"
           body={{ group: name }}
           loss={sentences(
-            t('Its committed offsets will be deleted. Its dead letters stay until they are purged.'),
+            t(
+              'Its committed offsets will be deleted. Its dead letters stay until they are purged.',
+            ),
             t('Its rate limits are removed too, if you may change them.'),
           )}
           to="/groups"

@@ -148,8 +148,8 @@ class Deployments implements Capability {
       for (const group of this.#groups) group.expect(body, { topic, queueId, color })
       await world.findings.insist('send', async () => {
         const message = { topic, body, tags: color, properties: { color } }
-        const { status } = await producer.send(message, { queue })
-        return status === 'SEND_OK' || status
+        await producer.send(message, { queue })
+        return true
       })
     }
     await Promise.all(queueIds.flatMap((id) => COLORS.map((color) => send(id, color))))

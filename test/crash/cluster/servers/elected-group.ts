@@ -14,7 +14,14 @@ import { commandOf, MEMBER_NAMES } from './builds.ts'
 import type { GroupNetwork } from './group-network.ts'
 import { Member } from './member.ts'
 import { ServerProcess } from './server-process.ts'
-import { ADMIN, BROKER_NAME, BROKER_SETTINGS, CLUSTER_NAME, DISK_MEGABYTES } from './settings.ts'
+import {
+  ADMIN,
+  BROKER_NAME,
+  BROKER_SETTINGS,
+  CLUSTER_NAME,
+  DISK_MEGABYTES,
+  NAME_SERVER_WORDS,
+} from './settings.ts'
 
 const WATCH_INTERVAL_MS = 1_000
 
@@ -66,7 +73,15 @@ export class ElectedGroup extends Elections<Member> implements Deployment {
       members.push(new Member({ name, ...place, ...ports, folder, disk, settings, findings }))
     }
     const etcd = await EtcdServer.start()
-    const words = ['namesrv', '--host', host, '--port', `${port}`, '--controller', etcd.url]
+    const words = [
+      ...NAME_SERVER_WORDS,
+      '--host',
+      host,
+      '--port',
+      `${port}`,
+      '--controller',
+      etcd.url,
+    ]
     const nameServer = new ServerProcess('namesrv', words, join(folder, 'namesrv.log'), findings)
     return new ElectedGroup(members, nameServer, address, etcd, bucket, findings)
   }

@@ -55,3 +55,6 @@ export const BROKER_SETTINGS = {
   flushIntervalConsumeQueue: 500,
   flushConsumeQueueThoroughInterval: 500,
 }
+
+/** Name servers listen beyond loopback only in the namespaces of a run. */
+export const NAME_SERVER_WORDS = ['namesrv', '--set', 'accessControl=off']

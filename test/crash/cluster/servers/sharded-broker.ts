@@ -11,7 +11,7 @@ import type { Findings } from '../model/findings.ts'
 import { Timeline } from '../model/timeline.ts'
 import { Member } from './member.ts'
 import { ServerProcess } from './server-process.ts'
-import { ADMIN, BROKER_NAME, BROKER_SETTINGS } from './settings.ts'
+import { ADMIN, BROKER_NAME, BROKER_SETTINGS, NAME_SERVER_WORDS } from './settings.ts'
 
 const SHARD_COUNT_MAX = 3
 /** Shards need no credentials of their own. */
@@ -74,7 +74,7 @@ export class ShardedBroker implements Deployment {
 
   private constructor(parts: Parts) {
     const { findings, folder, host, nameServerPort } = parts
-    const words = ['namesrv', '--host', host, '--port', `${nameServerPort}`]
+    const words = [...NAME_SERVER_WORDS, '--host', host, '--port', `${nameServerPort}`]
     this.#parts = parts
     this.#nameServer = new ServerProcess('namesrv', words, join(folder, 'namesrv.log'), findings)
     this.nameServerAddress = `${host}:${nameServerPort}`

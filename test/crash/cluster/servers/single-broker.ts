@@ -8,7 +8,7 @@ import type { Findings } from '../model/findings.ts'
 import { Timeline } from '../model/timeline.ts'
 import { Member } from './member.ts'
 import { ServerProcess } from './server-process.ts'
-import { ADMIN, BROKER_NAME, BROKER_SETTINGS } from './settings.ts'
+import { ADMIN, BROKER_NAME, BROKER_SETTINGS, NAME_SERVER_WORDS } from './settings.ts'
 
 const FLUSH_MODES = ['ASYNC_FLUSH', 'SYNC_FLUSH']
 /** The delays of the first two retries, which have levels 3 and 4. */
@@ -52,7 +52,7 @@ export class SingleBroker implements Deployment {
     const modes = FLUSH_MODES.map((flushDiskType) => {
       return new Member({ ...place, settings: { ...SETTINGS, namesrvAddr, flushDiskType } })
     })
-    const words = ['namesrv', '--host', host, '--port', `${port}`]
+    const words = [...NAME_SERVER_WORDS, '--host', host, '--port', `${port}`]
     const nameServer = new ServerProcess('namesrv', words, join(folder, 'namesrv.log'), findings)
     return new SingleBroker(modes, nameServer, namesrvAddr, findings)
   }

@@ -20,6 +20,7 @@ function startSet(set: readonly number[], haLagMsMax = 60_000) {
   const events: string[] = []
   const member = {
     id: 1,
+    inSyncMin: 1,
     view: { ...newView(1), master: 1, epoch: 1, set },
     asked: [] as readonly number[],
     /** What the master did since it last saw the slave caught up. */
@@ -35,7 +36,7 @@ function startSet(set: readonly number[], haLagMsMax = 60_000) {
       this.view = { ...this.view, set: this.asked }
     },
   }
-  const config = { haLagMsMax, minInSyncReplicas: 1, haGapBytesMax: 1 }
+  const config = { haLagMsMax, haGapBytesMax: 1 }
   const inSync = new InSyncSet({ config, member, slaves, decisions } as unknown as InSyncSetParts)
   const parts = { feed, replica, decisions, slaves, member, events }
   return { ...parts, [Symbol.asyncDispose]: () => inSync.close() }

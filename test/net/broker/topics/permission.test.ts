@@ -4,13 +4,14 @@ import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { ResponseCode } from '../../../../net/protocol/response-code.ts'
 import type { RemotingCommand } from '../../../../net/remoting/remoting-command.ts'
 import { RawMember } from '../../../helpers/raw-member.ts'
+import { requestOf } from '../../../helpers/request-of.ts'
 import {
   newName,
   pullFields,
   RunningStandalone,
   sendFields,
 } from '../../../helpers/running-standalone.ts'
-import { whenBuilt } from '../../../helpers/until.ts'
+import { until, whenBuilt } from '../../../helpers/until.ts'
 
 const { PULL_MESSAGE, SEND_MESSAGE_V2 } = RequestCode
 const { SUCCESS, NO_PERMISSION } = ResponseCode
@@ -64,14 +65,11 @@ test('a topic is read as its permission says, at once; clients decide about writ
   }
 })
 
-test.each([
-  ['an ordered topic as it permits', true],
-  ['any other topic, which its clients write elsewhere', false],
-])('a broker is written, at once, with %s', async (_what, isOrdered) => {
+test.each([true, false])('a broker is written as it permits (ordered: %s)', async (isOrdered) => {
   await permitTopic(READ | WRITE, isOrdered)
   for (const perm of ALL) {
     await using _changed = await running.change({ brokerPermission: perm })
-    const sent = isOrdered && (perm & WRITE) === 0 ? NO_PERMISSION : SUCCESS
+    const sent = (perm & WRITE) === 0 ? NO_PERMISSION : SUCCESS
     const pulled = (perm & READ) === 0 ? NO_PERMISSION : SUCCESS
     expect(await codes(), `permission ${perm}`).toEqual([sent, pulled])
   }
@@ -91,6 +89,15 @@ test.each([
     expect(answer.remark).toMatch(/^broker .+ has no write permission$/)
   },
 )
+
+test('a broker that has just become read-only still stores a one-way send', async () => {
+  await send()
+  await using _changed = await running.change({ brokerPermission: READ })
+  const request = requestOf(SEND_MESSAGE_V2, sendFields(topic), Buffer.from('one-way'))
+  await running.client.invokeOneway(running.server.brokerAddress, request)
+  await until(async () => (await pull()).body.includes('one-way'))
+  expect((await send()).code).toBe(NO_PERMISSION)
+})
 
 test('a consumer that waits is answered when its topic may no longer be read', async () => {
   await send()

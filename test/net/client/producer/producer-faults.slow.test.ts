@@ -146,10 +146,9 @@ test('a stored but unsafe message is a success, also when the retry is refused',
   const seen = new Set<unknown>()
   for (let at = 0; at < 8; at += 1) {
     const before = sendsTo(brokerA)
-    const outcome = await producer.send({ topic: 'T', body: 'x' }).then(
-      ({ status }) => status,
-      (error) => error.responseCode,
-    )
+    const outcome = await producer
+      .send({ topic: 'T', body: 'x' })
+      .catch((error) => error.result?.status ?? error.responseCode)
     const isStored = sendsTo(brokerA) > before
     expect(outcome).toBe(isStored ? 'FLUSH_SLAVE_TIMEOUT' : ILLEGAL)
     seen.add(outcome)

@@ -197,15 +197,30 @@ test.each([
   [10, 'FLUSH_DISK_TIMEOUT'],
   [11, 'SLAVE_NOT_AVAILABLE'],
   [12, 'FLUSH_SLAVE_TIMEOUT'],
-])('response code %i is the status %s of a stored message', async (code, status) => {
+])('response code %i rejects with the status %s, and is not retried', async (code, status) => {
   cluster.setTopic('T', [{ broker: brokerA, count: 1 }])
   brokerA.on(RequestCode.SEND_MESSAGE_V2, (request) => stored(request, code))
   const producer = await place.start()
-  expect((await producer.send({ topic: 'T', body: 'x' })).status).toBe(status)
+  const failure = { code: 'CLIENT_SEND_NOT_DURABLE', responseCode: code, result: { status } }
+  await expect(producer.send({ topic: 'T', body: 'x' })).rejects.toMatchObject(failure)
   expect(sendsOf(brokerA).length).toBe(1)
 })
 
-test('retryWhenNotSafe tries another broker, and returns an unsafe result at last', async () => {
+test('messages of a batch that lacks its replica reject, each with its own result', async () => {
+  cluster.setTopic('T', [{ broker: brokerA, count: 1 }])
+  brokerA.on(RequestCode.SEND_BATCH_MESSAGE, (request) => stored(request, 11))
+  const producer = await place.start({ autoBatch: true, autoBatchDelayMs: 1 })
+  const messages = ['a', 'b'].map((body) => ({ topic: 'T', body }))
+  const failure = { code: 'CLIENT_SEND_NOT_DURABLE', result: { status: 'SLAVE_NOT_AVAILABLE' } }
+  const errors = await Promise.all(
+    messages.map((one) => producer.send(one).catch((error) => error)),
+  )
+  expect(errors).toMatchObject([failure, failure])
+  expect(new Set(errors.map(({ result }) => result.messageId)).size).toBe(2)
+  await expect(producer.sendBatch(messages)).rejects.toMatchObject(failure)
+})
+
+test('retryWhenNotSafe tries another broker, and rejects at last', async () => {
   cluster.setTopic('T', [
     { broker: brokerA, count: 1 },
     { broker: brokerB, count: 1 },
@@ -214,7 +229,8 @@ test('retryWhenNotSafe tries another broker, and returns an unsafe result at las
     broker.on(RequestCode.SEND_MESSAGE_V2, (request) => stored(request, 12))
   }
   const producer = await place.start({ retryWhenNotSafe: true })
-  expect((await producer.send({ topic: 'T', body: 'x' })).status).toBe('FLUSH_SLAVE_TIMEOUT')
+  const result = { status: 'FLUSH_SLAVE_TIMEOUT' }
+  await expect(producer.send({ topic: 'T', body: 'x' })).rejects.toMatchObject({ result })
   expect(sendsOf(brokerA).length).toBeGreaterThan(0)
   expect(sendsOf(brokerB).length).toBeGreaterThan(0)
 })
