@@ -1,6 +1,7 @@
 /** The work of `agena dlq`: reads, resends and purges the unfinished dead letters of groups. */
 
 import { counted } from '../../engine/base/printable.ts'
+import { MIB } from '../../engine/base/units.ts'
 import { PropertyName } from '../../engine/format/message-const.ts'
 import {
   finishLetters,
@@ -13,6 +14,7 @@ import {
 import { AdminClient, ClientError, type ReceivedMessage } from '../client/admin/index.ts'
 import { inParallel } from '../client/instance/in-parallel.ts'
 import { DeadLetterSender, originOf } from '../client/producer/dead-letter.ts'
+import { SendWaves } from '../client/producer/send-waves.ts'
 import { historyOf } from '../protocol/dead-letters.ts'
 import { addRange, type OffsetRange } from '../protocol/offset-ranges.ts'
 import { DEAD_LETTER_PREFIX } from '../protocol/system-topics.ts'
@@ -22,6 +24,10 @@ import { exitWithOutput } from './output-errors.ts'
 import { printLine, printMessage, printRow } from './print-message.ts'
 import { sayWhich } from './skip-message.ts'
 import { printNote } from './terminal.ts'
+
+/** Letters that are resent together. After a kill, the next command resends these again. */
+const PORTION_COUNT = 256
+const PORTION_BYTES = 8 * MIB
 
 /** A letter has to match all of these. */
 export interface Selection {
@@ -108,19 +114,25 @@ export async function resendDeadLetters(group: string, options: ResendArguments)
   }
   const finisher = new Finisher(admin)
   const wanted = new WantedIds(options)
+  const waves = new SendWaves()
   let sentCount = 0
+  const resend = async (letter: Letter): Promise<void> => {
+    const { message } = letter
+    // Earlier releases left a letter for each resend. The id is delivered once.
+    const isRepeat = options.id !== undefined && !wanted.take(message)
+    const sent = isRepeat
+      ? undefined
+      : await sender.send(message, group, options.toTopic === true, waves)
+    if (letter.queue.canFinish) finisher.add(letter)
+    if (sent === undefined) return
+    sentCount += 1
+    await printRow([message.messageId, sent.queue.topic, sent.offsetMessageId])
+  }
   try {
-    for await (const letter of selected(admin, queues, options)) {
-      const { message } = letter
-      // Earlier releases left a letter for each resend. The id is delivered once.
-      const isRepeat = options.id !== undefined && !wanted.take(message)
-      const sent = isRepeat
-        ? undefined
-        : await sender.send(message, group, options.toTopic === true)
-      if (letter.queue.canFinish) finisher.add(letter)
-      if (sent === undefined) continue
-      sentCount += 1
-      await printRow([message.messageId, sent.queue.topic, sent.offsetMessageId])
+    for await (const letters of inPortions(selected(admin, queues, options))) {
+      for (const result of await Promise.allSettled(letters.map(resend))) {
+        if (result.status === 'rejected') throw result.reason
+      }
     }
   } finally {
     await finisher.end()
@@ -201,6 +213,19 @@ async function* selected(
       if (keys === undefined || message.keys.some((one) => keys.has(one))) yield letter
     }
   }
+}
+
+async function* inPortions(letters: AsyncIterable<Letter>): AsyncGenerator<Letter[]> {
+  let portion: Letter[] = []
+  let bytes = 0
+  for await (const letter of letters) {
+    bytes += letter.message.body.length
+    if (portion.push(letter) < PORTION_COUNT && bytes < PORTION_BYTES) continue
+    yield portion
+    portion = []
+    bytes = 0
+  }
+  yield portion
 }
 
 function idsOf(message: ReceivedMessage): string[] {

@@ -7,6 +7,8 @@ import { buffer } from 'node:stream/consumers'
 import { failureAt } from '../../engine/base/errors.ts'
 import { counted } from '../../engine/base/printable.ts'
 import { type Message, Producer, type SendResult } from '../client/index.ts'
+import { linked, SendWaves } from '../client/producer/send-waves.ts'
+import type { SendLink } from '../protocol/linked-send.ts'
 import { clusterOptions } from './cluster-options.ts'
 import { EXIT_INTERRUPTED } from './exit-codes.ts'
 import { inputLines } from './input-lines.ts'
@@ -85,6 +87,7 @@ class Sending {
   readonly #options: ProduceArguments
   readonly #tally: SendTally
   readonly #running = new Set<Promise<void>>()
+  readonly #waves = new SendWaves()
   #isInterrupted = false
   /** Ends the wait for more input. */
   #wake: () => void = () => undefined
@@ -98,16 +101,13 @@ class Sending {
   /** @returns whether a signal ended it. A second signal ends the process. */
   async run(bodies: AsyncGenerator<Outgoing, void, undefined>): Promise<boolean> {
     for (const signal of STOP_SIGNALS) process.once(signal, () => this.#interrupt())
-    // The order in a queue is certain only if each send waits for the previous one.
-    const { liteTopic, shardingKey } = this.#options
-    const inFlight = (shardingKey ?? liteTopic) === undefined ? this.#options.inFlight : 1
     while (!this.#isInterrupted && this.#tally.firstFailure === undefined) {
       const next = await this.#next(bodies)
       if (next === undefined) break
       const sent = this.#send(next)
       this.#running.add(sent)
       void sent.then(() => this.#running.delete(sent))
-      if (this.#running.size >= inFlight) await Promise.race(this.#running)
+      if (this.#running.size >= this.#options.inFlight) await Promise.race(this.#running)
     }
     await Promise.all(this.#running)
     return this.#isInterrupted
@@ -127,10 +127,13 @@ class Sending {
   }
 
   async #send({ place, body }: Outgoing): Promise<void> {
-    const { json, shardingKey } = this.#options
+    const { json, liteTopic, shardingKey } = this.#options
+    const order = shardingKey ?? liteTopic
+    const send = (link?: SendLink): Promise<SendResult> =>
+      this.#producer.send(messageOf(this.#options, body), linked({ shardingKey }, link))
     this.#tally.begin(place)
     try {
-      const result = await this.#producer.send(messageOf(this.#options, body), { shardingKey })
+      const result = await (order === undefined ? send() : this.#waves.send(order, send))
       this.#tally.succeed()
       if (json === true) printText(`${receiptLine(result)}\n`)
     } catch (error) {

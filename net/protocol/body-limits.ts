@@ -8,6 +8,7 @@
 import type { RemotingCommand } from '../remoting/remoting-command.ts'
 import { ProtocolError } from './errors.ts'
 import { RequestCode } from './request-code.ts'
+import { SEND_CODES } from './send-message.ts'
 
 const CONTAINER_COUNT_MAX = 250_000
 const VALUE_COUNT_MAX = 400_000
@@ -17,9 +18,7 @@ const BYTE_VALUES = 256
 
 /** Their bodies are the application's. */
 const MESSAGE_CODES: ReadonlySet<number> = new Set([
-  RequestCode.SEND_MESSAGE,
-  RequestCode.SEND_MESSAGE_V2,
-  RequestCode.SEND_BATCH_MESSAGE,
+  ...SEND_CODES,
   RequestCode.SEND_REPLY_MESSAGE,
   RequestCode.SEND_REPLY_MESSAGE_V2,
 ])

@@ -201,6 +201,7 @@ export const RequestCode = {
   GET_GROUP_HISTORY: 30045,
   NOTIFY_ROUTE_CHANGED: 30050,
   CHECK_PERMISSION: 30060,
+  SEND_LINKED_MESSAGE: 30070,
 } as const
 
 export type RequestCode = (typeof RequestCode)[keyof typeof RequestCode]

@@ -9,6 +9,15 @@ import { fieldMissing } from './errors.ts'
 import { parseInt32, parseInt64 } from './field-value.ts'
 import type { HeaderField, HeaderOf } from './header-table.ts'
 import { optional, required, withDefault } from './header-table.ts'
+import { RequestCode } from './request-code.ts'
+
+/** The requests that store a producer's messages. */
+export const SEND_CODES = [
+  RequestCode.SEND_MESSAGE,
+  RequestCode.SEND_MESSAGE_V2,
+  RequestCode.SEND_BATCH_MESSAGE,
+  RequestCode.SEND_LINKED_MESSAGE,
+] as const
 
 /** Fields of every header that carries a message. */
 export const MESSAGE_FIELDS = {

@@ -89,6 +89,7 @@ const PERMISSIONS = {
   [RequestCode.SEND_MESSAGE]: sendTo('topic'),
   [RequestCode.SEND_MESSAGE_V2]: sendTo('b'),
   [RequestCode.SEND_BATCH_MESSAGE]: sendTo('b'),
+  [RequestCode.SEND_LINKED_MESSAGE]: sendTo('b'),
   [RequestCode.SEND_REPLY_MESSAGE]: replyTo('topic'),
   [RequestCode.SEND_REPLY_MESSAGE_V2]: replyTo('b'),
   // `AccessGuard.checkRecord` checks the message's own topic. The header names none in Java 4, and

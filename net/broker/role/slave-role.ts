@@ -2,6 +2,7 @@ import { describeError } from '../../../engine/base/errors.ts'
 import { type GroupView, mustReconnect } from '../../controller/replica-rules.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
+import { SEND_CODES } from '../../protocol/send-message.ts'
 import { RemotingClient } from '../../remoting/remoting-client.ts'
 import { createResponse, type RemotingCommand } from '../../remoting/remoting-command.ts'
 import type { RequestHandler } from '../../remoting/request-routes.ts'
@@ -17,9 +18,7 @@ import { decideHere, type Role } from './role.ts'
 
 /** Requests that store messages. Only the master handles them. */
 const STORING_CODES = [
-  RequestCode.SEND_MESSAGE,
-  RequestCode.SEND_MESSAGE_V2,
-  RequestCode.SEND_BATCH_MESSAGE,
+  ...SEND_CODES,
   RequestCode.CONSUMER_SEND_MSG_BACK,
   RequestCode.END_TRANSACTION,
   RequestCode.RECALL_MESSAGE,

@@ -6,6 +6,9 @@ import { PropertyName } from '../../../engine/format/message-const.ts'
 import { offsetMessageIdOf, type UniqueMessageIds } from '../../../engine/format/message-id.ts'
 import { propertyToString } from '../../../engine/format/properties-codec.ts'
 import { TRANSACTION_NOT_TYPE, withTransactionType } from '../../../engine/format/sys-flag.ts'
+import { decodeHeader } from '../../protocol/header-table.ts'
+import { SendLink } from '../../protocol/linked-send.ts'
+import { RequestCode } from '../../protocol/request-code.ts'
 import { ACCESS_KEY } from '../../protocol/request-signature.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { ESCAPED_FIELD, type SendMessageRequestHeader } from '../../protocol/send-message.ts'
@@ -18,6 +21,7 @@ import type { BrokerConfig } from '../options/broker-options.ts'
 import { unwrapRolled } from './rolled-send.ts'
 import { type Obstacle, Send, type SendWaiter } from './send.ts'
 import { checkBatch, checkFeatures, isBatch, isHalfMessage } from './send-features.ts'
+import { SendLinks } from './send-links.ts'
 import type { SendOperation } from './send-operation.ts'
 import { SendProperties } from './send-properties.ts'
 import { setSend } from './send-request.ts'
@@ -56,6 +60,9 @@ export class SendAppender {
   ): Obstacle | undefined {
     const { operation } = this.#parts
     const send = this.#send
+    const isLinked = request.code === RequestCode.SEND_LINKED_MESSAGE
+    const links = isLinked ? SendLinks.of(connection) : undefined
+    links?.check(decodeHeader(SendLink, request.extFields))
     operation.checkDurability()
     const header = unwrapRolled(sent)
     const target = operation.admission.admit(header, connection, isOneway(request))
@@ -68,9 +75,10 @@ export class SendAppender {
     send.isEscaped = request.extFields.has(ESCAPED_FIELD)
     send.userName = request.extFields.get(ACCESS_KEY) ?? ''
     send.allowance = allowance
-    const waiter = new RemotingWaiter(connection)
+    const waiter = new RemotingWaiter(connection, links)
     const obstacle = operation.append(send, target, connection, waiter)
     if (obstacle !== undefined) return obstacle
+    links?.noteAppended()
     connection.deferResponse()
     if (!send.isOneway) waiter.response = this.#responseTo(request, uniqueKey)
     return undefined
@@ -139,9 +147,11 @@ export class RemotingWaiter implements SendWaiter {
   /** Undefined for a one-way send. */
   response: RemotingCommand | undefined
   readonly #connection: Connection
+  readonly #links: SendLinks | undefined
 
-  constructor(connection: Connection) {
+  constructor(connection: Connection, links?: SendLinks) {
     this.#connection = connection
+    this.#links = links
   }
 
   onStored(): void {
@@ -153,6 +163,7 @@ export class RemotingWaiter implements SendWaiter {
   }
 
   onFailed(code: number, remark: string): void {
+    this.#links?.forget()
     this.#respond(this.response && createResponse(this.response, code, { remark }))
   }
 

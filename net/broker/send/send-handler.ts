@@ -9,7 +9,7 @@ import { performance, queueMicrotask } from '../../../engine/base/real-timers.ts
 import { REQUEST_QUEUES, SEND_PATHS } from '../../metrics/series.ts'
 import type { SnapshotWriter } from '../../metrics/snapshot-writer.ts'
 import type { HealthCheck } from '../../protocol/health.ts'
-import { RequestCode } from '../../protocol/request-code.ts'
+import { SEND_CODES } from '../../protocol/send-message.ts'
 import type { Connection } from '../../remoting/connection.ts'
 import { createResponse, isOneway, type RemotingCommand } from '../../remoting/remoting-command.ts'
 import { HELD, type HoldingHandler } from '../../remoting/request-routes.ts'
@@ -32,12 +32,6 @@ import type { SendBacklog } from './send-backlog.ts'
 import { sendChecks } from './send-checks.ts'
 import type { SendOperation } from './send-operation.ts'
 import { sendHeaderOf } from './send-request.ts'
-
-const SEND_CODES = [
-  RequestCode.SEND_MESSAGE,
-  RequestCode.SEND_MESSAGE_V2,
-  RequestCode.SEND_BATCH_MESSAGE,
-]
 
 export interface SendParts extends Pick<FastIntakeParts, 'gate'> {
   readonly config: Pick<BrokerConfig, 'brokerPermission' | 'sendThreadPoolQueueCapacity'>

@@ -153,6 +153,12 @@ export function isRefusal(error: unknown, responseCode: ResponseCode): boolean {
   return error instanceof ClientError && error.responseCode === responseCode
 }
 
+/** With access control, brokers deny a request that they do not know. */
+export function isUnknownRequest(error: unknown): boolean {
+  const { NO_PERMISSION, REQUEST_CODE_NOT_SUPPORTED } = ResponseCode
+  return [REQUEST_CODE_NOT_SUPPORTED, NO_PERMISSION].some((code) => isRefusal(error, code))
+}
+
 /** The warning in a successful response. */
 export function warningOf({ remark }: RemotingCommand): string | undefined {
   return remark === UNSET_REMARK ? undefined : remark

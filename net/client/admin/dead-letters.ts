@@ -19,7 +19,7 @@ import { requestFields } from '../instance/request-content.ts'
 import type { BrokerAddress } from '../instance/route-cache.ts'
 import { ClientError } from '../message/client-error.ts'
 import type { ReceivedMessage } from '../message/message.ts'
-import { isRefusal } from './admin-calls.ts'
+import { isUnknownRequest } from './admin-calls.ts'
 import type { AdminClient } from './admin-client.ts'
 
 const PAGE_COUNT = 32
@@ -142,12 +142,6 @@ function placed(queue: DeadLetterQueue, broker: BrokerAddress, canFinish: boolea
 
 function groupOf(topic: string): string {
   return topic.slice(DEAD_LETTER_PREFIX.length)
-}
-
-/** With access control, brokers deny a request that they do not know. */
-function isUnknownRequest(error: unknown): boolean {
-  const { NO_PERMISSION, REQUEST_CODE_NOT_SUPPORTED } = ResponseCode
-  return [REQUEST_CODE_NOT_SUPPORTED, NO_PERMISSION].some((code) => isRefusal(error, code))
 }
 
 async function plainQueues(

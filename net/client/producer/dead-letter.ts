@@ -4,6 +4,7 @@ import { performance } from '../../../engine/base/real-timers.ts'
 import { PropertyName } from '../../../engine/format/message-const.ts'
 import { propertiesToString } from '../../../engine/format/properties-codec.ts'
 import { MOVE_PROPERTY, RESENT_FOR_PROPERTY } from '../../protocol/dead-letters.ts'
+import type { SendLink } from '../../protocol/linked-send.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import {
   GetSubscriptionGroupConfigRequestHeader,
@@ -22,6 +23,7 @@ import { retryTopicOf } from '../message/resource-name.ts'
 import { parseProducerOptions } from './producer-options.ts'
 import { resendChoice } from './queue-choice.ts'
 import { SendPipeline } from './send-pipeline.ts'
+import { SendWaves } from './send-waves.ts'
 
 /** The message that became a dead letter. */
 export interface Origin {
@@ -66,29 +68,33 @@ export class DeadLetterSender implements AsyncDisposable {
   /**
    * Sends a dead letter of `group` to this group again, with all attempts left.
    * @param toOrigin to its original topic instead, for all groups there
-   * @throws {ClientError} when the group would not get it, when it is not stored durably, and as
-   *   any send
+   * @param waves of the letters that are resent together, in the order of these calls
+   * @throws {ClientError} when the group would not get it, and as any send
    */
-  async send(message: ReceivedMessage, group: string, toOrigin: boolean): Promise<SendResult> {
-    const result = await (toOrigin ? this.#toOrigin(message) : this.#toGroup(message, group))
-    if (result.status === 'SEND_OK') return result
-    const text = `${message.messageId} is resent, but not durably (${result.status})`
-    throw new ClientError('CLIENT_REQUEST_REFUSED', `${text}, so it stays a dead letter`)
+  send(
+    message: ReceivedMessage,
+    group: string,
+    toOrigin: boolean,
+    waves = new SendWaves(),
+  ): Promise<SendResult> {
+    return waves.send(orderOf(message), (link) =>
+      toOrigin ? this.#toOrigin(message, link) : this.#toGroup(message, group, link),
+    )
   }
 
-  #toOrigin(message: ReceivedMessage): Promise<SendResult> {
-    const again = outgoing(message, originOf(message).originTopic)
+  #toOrigin(message: ReceivedMessage, link?: SendLink): Promise<SendResult> {
+    const again = { ...outgoing(message, originOf(message).originTopic), link }
     return this.#pipeline.send(again, { timeoutMs: SEND_TIMEOUT_MS, choice: resendChoice(message) })
   }
 
   /** The letter's broker knows how the group consumes. `%RETRY%group` need not exist for that. */
-  async #toGroup(message: ReceivedMessage, group: string): Promise<SendResult> {
+  async #toGroup(message: ReceivedMessage, group: string, link?: SendLink): Promise<SendResult> {
     await this.#checkReadsRetries(message, group)
     const { routes } = this.#instance
     const { brokerName } = message.queue
     if (routes.masterAddress(brokerName) === undefined) await routes.refresh(message.queue.topic)
     const choice = { topic: retryTopicOf(group), brokerName, queueId: 0 }
-    const again = outgoing(message, choice.topic, group)
+    const again = { ...outgoing(message, choice.topic, group), link }
     return this.#pipeline.send(again, { timeoutMs: SEND_TIMEOUT_MS, choice })
   }
 
@@ -113,6 +119,13 @@ export class DeadLetterSender implements AsyncDisposable {
     const advice = 'send it to its original topic (--to-topic), where all groups get it again'
     throw new ClientError('CLIENT_OPTION_INVALID', `${why}: ${advice}`)
   }
+}
+
+/** Letters on different brokers have no order among each other. */
+function orderOf(message: ReceivedMessage): string | undefined {
+  const { properties, queue } = message
+  const key = properties.get(PropertyName.LITE_TOPIC) ?? properties.get(PropertyName.SHARDING_KEY)
+  return key && `${queue.brokerName} ${originOf(message).originTopic} ${key}`
 }
 
 function outgoing(message: ReceivedMessage, topic: string, group?: string) {

@@ -10,6 +10,7 @@ import {
   propertiesFromString,
   propertiesToString,
 } from '../../../engine/format/properties-codec.ts'
+import type { SendLink } from '../../protocol/linked-send.ts'
 import { describeGiven, isInt32 } from '../instance/given-values.ts'
 import type { Message } from '../message/message.ts'
 import { wrapNamespace } from '../message/namespace.ts'
@@ -45,6 +46,8 @@ export interface OutgoingMessage {
   readonly reconsumeTimes?: number
   /** After so many times the message becomes a dead letter. @default the group's setting */
   readonly maxReconsumeTimes?: number
+  /** Its place among the sends of a command, see `send-waves.ts`. @default none */
+  readonly link?: SendLink | undefined
   /** Gives each further attempt a unique id of its own. @default all attempts have the same id */
   readonly renewId?: (() => Pick<OutgoingMessage, 'properties' | 'messageIds'>) | undefined
 }

@@ -48,6 +48,7 @@ import { choiceOf, chosenQueue } from './queue-choice.ts'
 import { PendingReplies, type ReplyMessage, type RequestOptions } from './request-reply.ts'
 import type { SendPlan } from './send.ts'
 import { SendPipeline } from './send-pipeline.ts'
+import { linkIn } from './send-waves.ts'
 import { withSystemProperties } from './system-properties.ts'
 import { SentFieldCheck, warnUnknownOptions } from './unknown-fields.ts'
 
@@ -440,7 +441,9 @@ export class Producer extends BackgroundLifecycle {
   }
 
   #prepare(message: Message, options: SendOptions, ids: MessageIds = this.#ids): OutgoingMessage {
-    return prepareMessage(message, options.shardingKey, ids, this.#config)
+    const prepared = prepareMessage(message, options.shardingKey, ids, this.#config)
+    const link = linkIn(options)
+    return link === undefined ? prepared : { ...prepared, link }
   }
 
   /** Runs `call`, and repeats it while servers are away. */

@@ -4,6 +4,7 @@ import { describeError } from '../../../engine/base/errors.ts'
 import { performance, systemClock } from '../../../engine/base/real-timers.ts'
 import { accessFailureIn } from '../../protocol/access-failure.ts'
 import { encodeHeaderFields } from '../../protocol/header-table.ts'
+import { SendLink } from '../../protocol/linked-send.ts'
 import { GetMaxOffsetRequestHeader } from '../../protocol/queue-offset.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
@@ -327,7 +328,10 @@ export class SendAttempts {
       maxReconsumeTimes: message.maxReconsumeTimes,
       bname: queue.brokerName,
     })
-    return createRequest(codeOf(message), { prepared, body: message.body }, 'ROCKETMQ')
+    const { body, link } = message
+    if (link === undefined) return createRequest(codeOf(message), { prepared, body }, 'ROCKETMQ')
+    const extFields = new Map([...prepared.toMap(), ...encodeHeaderFields(SendLink, link)])
+    return createRequest(RequestCode.SEND_LINKED_MESSAGE, { extFields, body }, 'ROCKETMQ')
   }
 }
 

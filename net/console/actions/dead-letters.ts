@@ -1,6 +1,7 @@
 /** Lists the unfinished dead letters, and sends them again with the outcome of each. */
 import {
   finishLetters,
+  type Letter,
   type LetterQueue,
   letterQueuesAt,
   messagesAt,
@@ -8,6 +9,7 @@ import {
 } from '../../client/admin/dead-letters.ts'
 import type { AdminClient, ReceivedMessage } from '../../client/admin/index.ts'
 import { inParallel } from '../../client/instance/in-parallel.ts'
+import { SendWaves } from '../../client/producer/send-waves.ts'
 import { historyOf } from '../../protocol/dead-letters.ts'
 import { hasOffset, type OffsetRange, sizeOf, within } from '../../protocol/offset-ranges.ts'
 import { DEAD_LETTER_PREFIX } from '../../protocol/system-topics.ts'
@@ -107,20 +109,30 @@ async function resend(workspace: Workspace, input: Input): Promise<readonly Rese
   for (const queue of queues) if (queue.canFinish) await finishLetters(admin, queue, [])
   const sent = new Map<LetterQueue, Map<string, ReceivedMessage>>()
   const errors = new Map<string, string>()
-  await inParallel(places, async (place) => {
+  const found = await inParallel(places, async (place) => {
     try {
-      const message = await messageAt(admin, DEAD_LETTER_PREFIX + group, place)
-      if (message === undefined) return void errors.set(place, t('expired'))
-      const queue = queues.find((one) => keyOf(one) === keyOf(message.queue))
-      if (queue === undefined || !hasOffset(queue.unfinished, message.queueOffset)) {
-        return void errors.set(place, t('already resent, purged or consumed'))
-      }
-      await workspace.deadLetterSender.send(message, group, toOrigin)
-      if (queue.canFinish) sent.getOrInsert(queue, new Map()).set(place, message)
+      return [{ place, ...(await letterAt(admin, group, place, queues)) }]
     } catch (error) {
       errors.set(place, failureText(error))
+      return []
     }
   })
+  const waves = new SendWaves()
+  const oldestFirst = found
+    .flat()
+    .sort(
+      (left, right) => historyOf(left.message).firstOffset - historyOf(right.message).firstOffset,
+    )
+  await Promise.all(
+    oldestFirst.map(async ({ message, place, queue }) => {
+      try {
+        await workspace.deadLetterSender.send(message, group, toOrigin, waves)
+        if (queue.canFinish) sent.getOrInsert(queue, new Map()).set(place, message)
+      } catch (error) {
+        errors.set(place, failureText(error))
+      }
+    }),
+  )
   for (const [queue, letters] of sent) {
     await finishLetters(admin, queue, [...letters.values()].map(rangeOf)).catch((error) => {
       const text = t('sent, but still listed: {reason}', { reason: failureText(error) })
@@ -128,4 +140,18 @@ async function resend(workspace: Workspace, input: Input): Promise<readonly Rese
     })
   }
   return places.map((place) => ({ place, error: errors.get(place) ?? null }))
+}
+
+async function letterAt(
+  admin: AdminClient,
+  group: string,
+  place: string,
+  queues: readonly LetterQueue[],
+): Promise<Letter> {
+  const message = await messageAt(admin, DEAD_LETTER_PREFIX + group, place)
+  if (message === undefined) throw invalid('expired')
+  const queue = queues.find((one) => keyOf(one) === keyOf(message.queue))
+  if (queue !== undefined && hasOffset(queue.unfinished, message.queueOffset))
+    return { queue, message }
+  throw invalid('already resent, purged or consumed')
 }

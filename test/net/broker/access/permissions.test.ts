@@ -35,6 +35,7 @@ const ROWS: readonly Row[] = [
   ['SEND_MESSAGE', { topic }, ['Pub Topic:Orders']],
   ['SEND_MESSAGE_V2', { b: topic }, ['Pub Topic:Orders']],
   ['SEND_BATCH_MESSAGE', { b: topic }, ['Pub Topic:Orders']],
+  ['SEND_LINKED_MESSAGE', { b: topic }, ['Pub Topic:Orders']],
   ['SEND_MESSAGE_V2', { b: '%RETRY%readers' }, ['Sub Group:readers']],
   ['END_TRANSACTION', { topic }, []],
   ['RECALL_MESSAGE', { topic }, ['Pub Topic:Orders']],
