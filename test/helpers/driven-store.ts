@@ -50,6 +50,7 @@ export class DrivenStore {
   readonly flushTimes = new TimeHistogram()
   readonly reads: StoreReader
   readonly holds = new Holds()
+  readonly retention = { slavesEndOffset: Infinity, serveSlaves: () => undefined }
   #wantedFlushOffset = 0
   #flushing: NodeJS.Immediate | undefined
   #isReputWanted = false
