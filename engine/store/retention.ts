@@ -50,6 +50,11 @@ export interface RetentionFacts {
   /** Time of the last write to the oldest segment, in ms. */
   readonly oldestModifiedMs: number
   /**
+   * When its messages ended, by their store time. The file is younger on a slave that has caught
+   * up, and in a copy. @default as the file
+   */
+  readonly oldestEndedMs?: number | undefined
+  /**
    * Whether the oldest segment may be deleted: it is full, not the last one, and everything built
    * from it is on the disk.
    */
@@ -82,7 +87,7 @@ export interface RetentionDecision {
   readonly isTight: boolean
   /** Sends are rejected soon, or already, unless a segment is deleted. */
   readonly needsSpace: boolean
-  /** The oldest segment is older than the retention time. */
+  /** The messages of the oldest segment are older than the retention time. */
   readonly isExpired: boolean
   /** Why to refuse messages; undefined while there is enough space. */
   readonly shortage: StoreError | undefined
@@ -122,6 +127,7 @@ export function decideRetention(rules: RetentionRules, facts: RetentionFacts): R
     isBelowFloor ||
     isCramped ||
     parseHoursOfDay(rules.deleteWhen)?.includes(new Date(facts.nowMs).getHours()) === true
+  // As in RocketMQ, the age of the file decides, so a restored copy keeps its messages for now.
   const isExpired = facts.nowMs >= facts.oldestModifiedMs + rules.fileReservedMs
   let deletion: DeletionReason | undefined
   const isOverLimit = rules.logBytesMax > 0 && logBytes > rules.logBytesMax
@@ -138,9 +144,13 @@ export function decideRetention(rules: RetentionRules, facts: RetentionFacts): R
     deletion,
     isTight: isTight || isDropping || isRoomNeeded,
     needsSpace: isCrowded || ofDisk !== undefined,
-    isExpired,
+    isExpired: ageMsOf(facts) >= rules.fileReservedMs,
     shortage: ofDisk ?? full,
   }
+}
+
+function ageMsOf({ nowMs, oldestEndedMs, oldestModifiedMs }: RetentionFacts): number {
+  return nowMs - Math.min(oldestModifiedMs, oldestEndedMs ?? oldestModifiedMs)
 }
 
 /** How far the log can grow beyond the limit for sends, and still leave the minimum free. */
@@ -248,7 +258,7 @@ function shortageOf(
   const used = `${byteText(usedBytes)} of ${byteText(space.totalBytes)} in use (${usedPercent}%)`
   const reserved = reservedBytes > 0 ? `${byteText(reservedBytes)} preallocated for the log, ` : ''
   const free = `${reserved}${byteText(space.availableBytes)} free`
-  const age = `the oldest segment is ${ageText(facts.nowMs - facts.oldestModifiedMs)} old`
+  const age = `the oldest segment is ${ageText(ageMsOf(facts))} old`
   const message = `not enough free disk space: ${used}, ${free}, writes stop ${limit}; ${age}`
   return new StoreError('STORE_SPACE_SHORT', message)
 }

@@ -22,6 +22,7 @@ import {
 import { syncTree } from '../../engine/file/sync-files.ts'
 import { storeErrorOf } from '../../engine/file/system-failure.ts'
 import { BuiltCounts } from '../../engine/queue/built-counts.ts'
+import { timestampAt } from '../../engine/queue/record-time.ts'
 import { type BuiltFiles, CheckpointKeeper } from '../../engine/store/checkpoint-keeper.ts'
 import { newSegmentFolder } from '../../engine/store/new-segment-folder.ts'
 import { folderState, lackOfRoom } from '../../engine/store/retention.ts'
@@ -72,6 +73,7 @@ export class Housekeeping {
   /** End of the last segment that was created without its blocks; 0 for none. */
   #sparseEndOffset = 0
   #hasReserveFailed = false
+  #ended: { readonly endOffset: number; readonly atMs: number | undefined } | undefined
   /** False at the start, because another program may have deleted segments. */
   #areEndsSaved = false
   #hasEndsWarning = false
@@ -216,11 +218,23 @@ export class Housekeeping {
       startOffset,
       // When somebody deleted the file by hand, count it as expired.
       oldestModifiedMs: this.#patient.exists(path) ? this.#patient.modifiedMs(path) : 0,
+      oldestEndedMs: this.#endedMs(startOffset),
       space: roomiest,
       queueSpace: this.#patient.space(this.#layout.consumeQueue),
       builtOffset: this.#checkpoints.builtOffset,
       shortage: this.#shortageOf(roomiest),
     })
+  }
+
+  #endedMs(startOffset: number): number | undefined {
+    const { segmentBytes } = this.#setup
+    const endOffset = startOffset + segmentBytes
+    if (this.#state.writtenOffset <= endOffset) return undefined
+    const log = { directory: this.#layout.logFolders, segmentBytes }
+    if (this.#ended?.endOffset !== endOffset) {
+      this.#ended = { endOffset, atMs: timestampAt(this.#patient, log, endOffset) || undefined }
+    }
+    return this.#ended.atMs
   }
 
   /** After a failure, the next check tries again. */

@@ -283,7 +283,9 @@ export class RetentionLoop {
     this.diskBytes = check.space.totalBytes
     holds.noteChecked(decision)
 
-    const due = this.#dueOf(facts, decision)
+    // A hold of an expired segment would hide the more urgent question of the slaves.
+    const isForSlaves = !decision.needsSpace && this.#wantedBySlaves !== undefined
+    const due = isForSlaves ? undefined : this.#dueOf(facts, decision)
     const hold = due ? this.#holdOf(due, decision) : this.#lookAhead(decision)
     const disk = { leftBytes: roomBytes(config, facts), shortage: decision.shortage }
     this.#room.update(disk, due && hold, this.#slaves.shortage)
@@ -307,6 +309,7 @@ export class RetentionLoop {
       segmentBytes,
       keptBytes: holds.wantsRoom ? ROOM_SEGMENTS_MAX * segmentBytes : 0,
       oldestModifiedMs: check.oldestModifiedMs,
+      oldestEndedMs: check.oldestEndedMs,
       isOldestFree: this.#stateOfOldest(check) === 'free',
       wantedBytes: log.hasNextSegment ? 0 : segmentBytes,
       isAskedFor: oldest !== undefined && oldest.endOffset <= this.#askedUntilOffset,
@@ -348,11 +351,9 @@ export class RetentionLoop {
   #lookAhead({ isExpired, isTight }: RetentionDecision): Hold | undefined {
     const { config, holds, log, reputOffset, tier } = this.#parts.store
     const { count, segmentBytes, startOffset } = log.segments
-    const { wanted } = this.#slaves
+    const wanted = this.#wantedBySlaves
     this.wanted = undefined
-    if (wanted !== undefined && wanted.endOffset > this.releasedOffset) {
-      return this.#askForSlaves(wanted)
-    }
+    if (wanted !== undefined) return this.#askForSlaves(wanted)
     const nextCount = isExpired ? 1 : Math.ceil(FORESEEN_SHARE * (count - 1))
     const range = { startOffset, endOffset: startOffset + nextCount * segmentBytes }
     const isNear = config.expire && (isExpired || (isTight && config.cleanFileForcibly))
@@ -361,6 +362,11 @@ export class RetentionLoop {
       holds.foresee(range, isExpired ? 'expired' : 'early')
     } else holds.local = undefined
     return undefined
+  }
+
+  get #wantedBySlaves(): WantedSegment | undefined {
+    const { wanted } = this.#slaves
+    return wanted !== undefined && wanted.endOffset > this.releasedOffset ? wanted : undefined
   }
 
   #askForSlaves({ endOffset, isExpired }: WantedSegment): Hold | undefined {

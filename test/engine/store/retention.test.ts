@@ -238,3 +238,8 @@ describe('a disk', () => {
     expect(diskUsedPercent({ totalBytes: 0, freeBytes: 0, availableBytes: 0 })).toBe(0)
   })
 })
+
+it('a young copy of old messages counts as expired only for its holders', () => {
+  const copied = facts({ ...young, oldestEndedMs: NOON_MS - 100 * HOUR_MS, space: disk(80) })
+  expect(decideRetention(EXPIRING, copied)).toMatchObject({ deletion: undefined, isExpired: true })
+})
