@@ -10,7 +10,7 @@ import { configFileOf } from '../broker-arguments.ts'
 import { type EnvironmentArguments, withEnvironment } from '../environment.ts'
 import { type ProbeArguments, withProbeOptions } from '../health/probe-arguments.ts'
 import { beginLog, type LogArguments, logSettings, withLogOptions } from '../log-arguments.ts'
-import { nameServerHome } from '../name-server-home.ts'
+import { kvConfigPathOf, nameServerHome } from '../name-server-home.ts'
 import { listenerOption, setOption } from '../repeated-options.ts'
 import type { ServerProcess } from '../server-process.ts'
 
@@ -93,7 +93,12 @@ async function startNameServer(given: NameServerArguments): Promise<ServerProces
   const started = parseNameServerOptions(options)
   const server = await NameServer.start(options)
   server.settings.given = await sourcesOf(given)
-  const { folder } = nameServerHome(started.port)
+  if (started.kvConfigPath === undefined && started.port !== 0) {
+    stderrLogger.warn(
+      'a restart loses ordered topics and changed settings: set kvConfigPath and -c, or make HOME writable',
+    )
+  }
+  const folder = nameServerHome(started.port)
   if (folder !== undefined && (started.configFile ?? started.configStorePath) === undefined) {
     await server.settings.keepIn([folder])
   }
@@ -160,6 +165,7 @@ async function readOptions(given: NameServerArguments): Promise<NameServerOption
     logger: stderrLogger,
   }
   const complete = withOverrides(named, given.set)
-  const { kvConfigPath = nameServerHome(complete.port).kvConfigPath } = complete
+  const { kvConfigPath = kvConfigPathOf(complete.port, complete.configFile !== undefined) } =
+    complete
   return { ...complete, kvConfigPath }
 }

@@ -1,5 +1,5 @@
 /** Who may register with a name server, and change it. */
-import { mkdirSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { Broker } from '../../../net/broker/broker.ts'
@@ -100,7 +100,9 @@ test("the command continues RocketMQ's ordered topics, and keeps all changes", a
   const table = { configTable: { [namespace]: { Old: 'a:1' } } }
   writeFileSync(join(home.path, 'namesrv/kvConfig.json'), JSON.stringify(table))
   const port = await freePort()
-  const start = () => new AgenaProcess(['namesrv', '-p', `${port}`], { env: { HOME: home.path } })
+  const file = join(home.path, 'namesrv.conf')
+  writeFileSync(file, `listenPort=${port}\n`)
+  const start = () => new AgenaProcess(['namesrv', '-c', file], { env: { HOME: home.path } })
   const askIt = (code: number, fields = {}, body = '') =>
     ask(`127.0.0.1:${port}`, undefined, code, fields, body)
   {
@@ -114,6 +116,25 @@ test("the command continues RocketMQ's ordered topics, and keeps all changes", a
   await second.ready()
   const { body } = await askIt(RequestCode.GET_KVLIST_BY_NAMESPACE, { namespace })
   expect(JSON.parse(body.toString()).table).toEqual({ Old: 'a:1', New: 'a:2' })
+  const settings = await askIt(RequestCode.GET_NAMESRV_CONFIG)
+  expect(settings.body.toString()).toContain('orderMessageEnable=true')
+  const shared = readFileSync(join(home.path, 'namesrv/kvConfig.json'), 'utf8')
+  expect(JSON.parse(shared), 'the table of other name servers').toEqual(table)
+})
+
+test('without a file, the command keeps changed settings in its home', async () => {
+  using home = temporaryFolder('home')
+  const port = await freePort()
+  const start = () => new AgenaProcess(['namesrv', '-p', `${port}`], { env: { HOME: home.path } })
+  const askIt = (code: number, body = '') => ask(`127.0.0.1:${port}`, undefined, code, {}, body)
+  {
+    await using first = start()
+    await first.ready()
+    await askIt(RequestCode.UPDATE_NAMESRV_CONFIG, 'orderMessageEnable=true')
+    await first.stop()
+  }
+  await using second = start()
+  await second.ready()
   const settings = await askIt(RequestCode.GET_NAMESRV_CONFIG)
   expect(settings.body.toString()).toContain('orderMessageEnable=true')
 })
