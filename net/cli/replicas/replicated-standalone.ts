@@ -55,6 +55,8 @@ export class ReplicatedStandalone extends Lifecycle {
   readonly #etcd: LocalEtcd | undefined
   /** In the order of their ports. */
   readonly #brokers: Shard[] = []
+  /** The settings that each has last reported. */
+  readonly #reported: (BrokerConfig | undefined)[] = []
   readonly #killAll = (): void => {
     for (const broker of this.#brokers) broker.kill()
     this.#etcd?.kill()
@@ -103,8 +105,11 @@ export class ReplicatedStandalone extends Lifecycle {
       const stores = plan.flat().map(({ config }) => config)
       await keepNameServerIn(stores, nameServer, logger)
       // The first broker may have saved other settings.
-      const present = (await started.#brokers[0]!.configs()).at(-1)!
-      followBrokers(nameServer, () => present)
+      started.#reported[0] = (await started.#brokers[0]!.configs()).at(-1)!
+      followBrokers(nameServer, () => {
+        const all = started.#reported
+        return all.find((one) => one?.accessControl === 'enforce') ?? all[0]!
+      })
       started.markOpen()
       await started.#whenFormed(logger)
       return started
@@ -178,12 +183,16 @@ export class ReplicatedStandalone extends Lifecycle {
   async #startBroker({ name, config }: StartPlan[number][number], logger: Logger): Promise<void> {
     const namesrvAddresses = [this.nameServer.address, ...config.namesrvAddresses]
     const controllerAddresses = [this.nameServer.address]
+    const index = this.#brokers.length
     const broker = new Shard(
       { config: { ...config, namesrvAddresses, controllerAddresses }, name },
       {
         logger,
         restartTimes: RESTART_TIMES,
         onGivenUp: (reason) => this.fail(reason),
+        onProcess: (forked) => {
+          forked.onSettings = (present) => void (this.#reported[index] = present)
+        },
       },
     )
     this.#brokers.push(broker)

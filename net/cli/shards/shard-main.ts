@@ -68,7 +68,9 @@ async function run(given: ShardSettings | undefined): Promise<void> {
 }
 
 function reportHealth(): void {
-  void started.promise.then((broker) => tell({ kind: 'health', checks: broker.healthChecks() }))
+  void started.promise.then((broker) =>
+    tell({ kind: 'health', checks: broker.healthChecks(), config: broker.config }),
+  )
 }
 
 function attach(follower: Follower): void {

@@ -39,7 +39,11 @@ export type ToShard =
 export type FromShard =
   | ({ readonly kind: 'ready' } & ShardAddress)
   /** Comes at an interval, for as long as its event loop runs. */
-  | { readonly kind: 'health'; readonly checks: readonly HealthCheck[] }
+  | {
+      readonly kind: 'health'
+      readonly checks: readonly HealthCheck[]
+      readonly config: BrokerConfig
+    }
   /** The shard cannot start, or not stop in order, and ends. */
   | { readonly kind: 'failed'; readonly code: string | undefined; readonly text: string }
   | CallMessage

@@ -4,6 +4,7 @@ import { fileURLToPath } from 'node:url'
 import { AgenaError } from '../../../engine/base/errors.ts'
 import { performance } from '../../../engine/base/real-timers.ts'
 import { RemoteCalls } from '../../../engine/base/remote-calls.ts'
+import type { BrokerConfig } from '../../broker/options/broker-options.ts'
 import type { Follower } from '../../broker/sharing/shard-link.ts'
 import { SHARD_KEY_VARIABLE } from '../../protocol/grpc-port.ts'
 import { failing, type HealthCheck } from '../../protocol/health.ts'
@@ -39,6 +40,8 @@ export class ShardProcess {
     send: (message) => this.#tell(message),
     otherCode: 'SHARD_FAILED',
   })
+  /** Called at an interval with its present settings. */
+  onSettings: (config: BrokerConfig) => void = () => undefined
   readonly #child: ChildProcess
   readonly #ready = Promise.withResolvers<ShardAddress>()
   readonly #ended = Promise.withResolvers<string>()
@@ -114,6 +117,7 @@ export class ShardProcess {
         return
       case 'health':
         this.#health.report(message.checks)
+        this.onSettings(message.config)
         return
       case 'failed': {
         const { text, code = 'SHARD_FAILED' } = message
