@@ -26,6 +26,7 @@ import { openClients } from './clients/open-clients.ts'
 import type { GroupMember } from './failover/group-member.ts'
 import { ConsumerFilters } from './filter/consumer-filters.ts'
 import { LetterLedger } from './letters/letter-ledger.ts'
+import { LetterReads } from './letters/letter-reads.ts'
 import { RateLimits } from './limits/rate-limits.ts'
 import type { NetworkThreads } from './network/network-threads.ts'
 import { ConsumerOffsets } from './offsets/consumer-offsets.ts'
@@ -102,6 +103,7 @@ export interface BrokerContext extends BrokerSurroundings {
   readonly retention: Retention
   /** Which dead letters are finished. */
   readonly ledger: LetterLedger
+  readonly letterReads: LetterReads
   /** Users and what they may do. */
   readonly access: AccessTables
   /** Decides what requests may do. */
@@ -184,8 +186,9 @@ export function openContext(
   const openExpiry = (onExpiring: OnExpiring) => new TopicExpiry(store, onExpiring)
   const retention = new Retention({ ...tables, ...services, openExpiry })
   const ledger = new LetterLedger({ store, topics, deletions, retention, logger })
+  const letterReads = new LetterReads({ ledger, offsets, groupTopics })
   const writing = { decisions, durability, newTopics, sharing, writer }
   const checks = { guard, slaveAccess: new SlaveAccess({ config, guard }), scanner, frameGuard }
-  const others = { nameServers, conflicts, retention, ledger }
+  const others = { nameServers, conflicts, retention, ledger, letterReads }
   return { ...surroundings, ...tables, ...services, ...writing, ...checks, ...others }
 }

@@ -14,6 +14,7 @@ import {
   SimpleConsumer,
 } from '../client/index.ts'
 import { LITE_PARENT_ATTRIBUTE } from '../protocol/subscription-group.ts'
+import { BROWSING_GROUP } from '../protocol/system-topics.ts'
 import { MASTER_ID } from '../protocol/topic-route.ts'
 import { clusterOptions } from './cluster-options.ts'
 import { warnOfMissingMasters } from './missing-masters.ts'
@@ -36,8 +37,6 @@ export interface ConsumeArguments {
   readonly json?: boolean
 }
 
-/** Group of a command without `-g`, which never stores an offset. */
-const BROWSING_GROUP = 'agena_cli_looker'
 const ALL = '*'
 const POLL_COUNT_MAX = 32
 const POLL_MS = 1000

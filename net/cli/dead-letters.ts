@@ -9,6 +9,7 @@ import {
   type LetterQueue,
   letterQueuesAt,
   lettersOf,
+  mayFinish,
   rangeOf,
 } from '../client/admin/dead-letters.ts'
 import { AdminClient, ClientError, type ReceivedMessage } from '../client/admin/index.ts'
@@ -107,10 +108,11 @@ export async function resendDeadLetters(group: string, options: ResendArguments)
   await using admin = new AdminClient(clusterOptions(options.namesrv))
   await using sender = new DeadLetterSender(clusterOptions(options.namesrv))
   const queues = (await queuesOf(admin, group)).filter(({ unfinished }) => unfinished.length > 0)
-  for (const queue of queues) {
-    // A letter that is resent and cannot be finished would be delivered again by the next command.
-    if (queue.canFinish) await finishLetters(admin, queue, [])
-    else printNote(`warning: ${queue.brokerName} keeps dead letters after a resend`)
+  const keeping = new Set<string>()
+  for (const queue of queues) if (!(await mayFinish(admin, queue))) keeping.add(queue.brokerName)
+  for (const name of keeping) {
+    const needs = `finishing them needs a newer broker, or Sub on Group:${group}`
+    printNote(`warning: ${name} keeps dead letters after a resend: ${needs}`)
   }
   const finisher = new Finisher(admin)
   const wanted = new WantedIds(options)
@@ -123,7 +125,7 @@ export async function resendDeadLetters(group: string, options: ResendArguments)
     const sent = isRepeat
       ? undefined
       : await sender.send(message, group, options.toTopic === true, waves)
-    if (letter.queue.canFinish) finisher.add(letter)
+    if (!keeping.has(letter.queue.brokerName)) finisher.add(letter)
     if (sent === undefined) return
     sentCount += 1
     await printRow([message.messageId, sent.queue.topic, sent.offsetMessageId])

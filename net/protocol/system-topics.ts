@@ -25,6 +25,8 @@ export const REVIVE_TOPIC_PREFIX = `${SYSTEM_TOPIC_PREFIX}REVIVE_LOG_`
 export const MEMBER_TOPIC_PREFIX = `${SYSTEM_TOPIC_PREFIX}SYNC_BROKER_MEMBER_`
 /** Admin tools read messages as this group. */
 export const TOOLS_GROUP = 'TOOLS_CONSUMER'
+/** The group of `agena consume` if none is given. It commits nothing. */
+export const BROWSING_GROUP = 'agena_cli_looker'
 export const RETRY_PREFIX = '%RETRY%'
 export const DEAD_LETTER_PREFIX = '%DLQ%'
 

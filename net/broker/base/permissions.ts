@@ -19,6 +19,7 @@ import { poppedTopicOf } from '../../protocol/pop/retry-topics.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import { DeletedGroups } from '../../protocol/subscription-group.ts'
 import {
+  DEAD_LETTER_PREFIX,
   RETRY_PREFIX,
   REVIVE_TOPIC_PREFIX,
   replyTopicOf,
@@ -178,8 +179,8 @@ const PERMISSIONS = {
   ),
   [RequestCode.SKIP_MESSAGE]: both(onTopic('topic', ['Update']), onGroup('group', ['Update'])),
   [RequestCode.GET_DEAD_LETTERS]: readTopic,
-  // Consuming them from their topic finishes them too.
-  [RequestCode.FINISH_DEAD_LETTERS]: onTopic('topic', COMMIT),
+  // A user who may only list them must not destroy them.
+  [RequestCode.FINISH_DEAD_LETTERS]: both(onTopic('topic', COMMIT), onOwnerOfLetters),
   [RequestCode.INVOKE_BROKER_TO_GET_CONSUMER_STATUS]: both(seeTopic, onGroup('group', ['Get'])),
   [RequestCode.CLONE_GROUP_OFFSET]: both(onGroup('destGroup', ['Update']), changeTopicIfNamed),
   // `AccessGuard.checkRecord` checks the message's own topic, too.
@@ -394,6 +395,11 @@ function onGroup(field: string, actions: readonly Action[]): Needs {
     const name = extFields.get(field) ?? ''
     return name === '' ? [] : [{ type: 'Group', name, actions }]
   }
+}
+
+function onOwnerOfLetters({ extFields }: Pick<RemotingCommand, 'extFields'>): readonly Need[] {
+  const name = (extFields.get('topic') ?? '').slice(DEAD_LETTER_PREFIX.length)
+  return [{ type: 'Group', name, actions: COMMIT }]
 }
 
 function sendTo(field: string): Needs {

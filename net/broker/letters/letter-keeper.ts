@@ -1,6 +1,6 @@
 /**
  * Keeps dead letters until they are finished. It holds a segment while the master moves its
- * letters, finishes those that a group has consumed from their topic, and counts the lost ones.
+ * letters, and counts the lost ones.
  */
 import { describeError } from '../../../engine/base/errors.ts'
 import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
@@ -12,6 +12,7 @@ import {
   byteText,
   type DeletionCause,
   type Holder,
+  type Occasion,
   type Question,
   type QueueKey,
   type SegmentRange,
@@ -21,12 +22,11 @@ import type { SnapshotWriter } from '../../metrics/snapshot-writer.ts'
 import { DEAD_LETTER_PREFIX } from '../../protocol/system-topics.ts'
 import type { Capability } from '../base/capability.ts'
 import type { Table } from '../base/table.ts'
-import { type ConsumerOffsets, topicAndGroup } from '../offsets/consumer-offsets.ts'
-import type { GroupTopics } from '../offsets/group-topics.ts'
 import type { LossReason } from '../retention/lost-messages.ts'
 import { REASONS, type Retention } from '../retention/retention.ts'
 import { keyOf } from './letter-ledger.ts'
 import { LetterMover, type LetterMoverParts } from './letter-mover.ts'
+import type { LetterReads } from './letter-reads.ts'
 
 const REVIEW_MS = 60_000
 /** Pause after a failed move, and between a slave's looks at its master's progress. */
@@ -34,11 +34,11 @@ const RETRY_MS = 1_000
 /** The log warns when moved letters have taken this share of their space. */
 const WARNING_SHARE = 0.5
 const WAYS_OUT = 'resend or purge them (agena dlq list, resend, purge)'
+const FILL_LOG = `the log has little but dead letters, so a move frees no space: ${WAYS_OUT}`
 const NOT_MOVED = `dead letters hold the oldest segment until the master moves them: ${WAYS_OUT}`
 
 export interface LetterKeeperParts extends Omit<LetterMoverParts, 'tasks'> {
-  readonly offsets: ConsumerOffsets
-  readonly groupTopics: Pick<GroupTopics, 'concerns' | 'startOf'>
+  readonly letterReads: LetterReads
   readonly retention: Pick<Retention, 'rules'>
   readonly logger: Logger
 }
@@ -56,8 +56,6 @@ export class LetterKeeper implements Capability, Holder {
   #clearing: Promise<void> | undefined
   /** Why the last attempt has left letters in their segment. */
   #obstacle: { readonly reason: string; readonly atMs: number } | undefined
-  /** The offsets of the groups that read dead letters, by `topic@group` and queue id. */
-  readonly #consumed = new Map<string, Map<number, number>>()
   #movedBytes = 0
   #lossReason: LossReason = 'unknown'
   #reviewMs = 0
@@ -73,26 +71,15 @@ export class LetterKeeper implements Capability, Holder {
   }
 
   onPromotion(): void {
-    const { ledger, offsets } = this.#parts
-    const known = new Set(ledger.byKey.keys())
     this.#isMaster = true
-    ledger.lead()
-    for (const [key, queues] of offsets.entries) {
-      if (!key.startsWith(DEAD_LETTER_PREFIX)) continue
-      const [topic] = topicAndGroup(key)
-      // The ledger has what was consumed so far, unless an earlier release has had the store.
-      const entered = queues.entries().filter(([queueId]) => known.has(keyOf({ topic, queueId })))
-      this.#consumed.set(key, new Map(entered))
-      this.#noteCommit(key)
-    }
-    offsets.journal.onKey((key) => {
-      if (key.startsWith(DEAD_LETTER_PREFIX)) this.#noteCommit(key)
-    })
+    this.#parts.ledger.lead()
+    this.#parts.letterReads.lead()
   }
 
   onTopicChange(topic: string, isDeleted: boolean): void {
     if (!topic.startsWith(DEAD_LETTER_PREFIX)) return
     this.#parts.ledger.onTopicChange(topic, isDeleted)
+    if (isDeleted) this.#parts.letterReads.forgetTopic(topic)
     this.#oldest.clear()
     this.#clearOffset = 0
     this.#reviewMs = 0
@@ -124,7 +111,7 @@ export class LetterKeeper implements Capability, Holder {
     if (obstacle !== undefined && performance.now() < obstacle.atMs + RETRY_MS) {
       return obstacle.reason
     }
-    this.#clearing = this.#clear(endOffset).finally(() => {
+    this.#clearing = this.#clear(endOffset, occasion).finally(() => {
       this.#clearing = undefined
       this.#parts.store.retention.checkSoon()
     })
@@ -148,24 +135,7 @@ export class LetterKeeper implements Capability, Holder {
     await this.#tasks.settled()
   }
 
-  /** An offset reset passes letters without consuming them. */
-  #noteCommit(key: string): void {
-    const { groupTopics, ledger, offsets } = this.#parts
-    const [topic, group] = topicAndGroup(key)
-    const committed = offsets.committedIn(key)
-    if (committed === undefined) return void this.#consumed.delete(key)
-    const consumed = this.#consumed.getOrInsert(key, new Map())
-    for (const [queueId, to] of committed) {
-      const from = consumed.get(queueId) ?? groupTopics.startOf(key, queueId) ?? to
-      consumed.set(queueId, to)
-      if (from >= to || offsets.isReset(group, topic, queueId)) continue
-      const isQueue = ledger.queues(topic).some((queue) => queue.queueId === queueId)
-      if (!isQueue || !groupTopics.concerns(group, topic)) continue
-      ledger.finish({ topic, queueId }, [{ from, to }])
-    }
-  }
-
-  async #clear(endOffset: number): Promise<void> {
+  async #clear(endOffset: number, occasion: Occasion): Promise<void> {
     const { store } = this.#parts
     const keep = (reason: string): void => {
       this.#obstacle = { reason, atMs: performance.now() }
@@ -176,7 +146,9 @@ export class LetterKeeper implements Capability, Holder {
       this.#obstacle = undefined
       if (queues.length === 0 || this.#isClosed) return
       if (!this.#isMaster) return keep(NOT_MOVED)
-      await this.mover.move(queues, endOffset)
+      const isEarly = occasion === 'early' || store.config.fileReservedMs === 0
+      if (isEarly && this.#isMoveInVain(endOffset)) return keep(FILL_LOG)
+      await this.mover.move(queues, endOffset, occasion === 'early')
       this.#clearOffset = endOffset
       this.#review()
     } catch (error) {
@@ -184,6 +156,19 @@ export class LetterKeeper implements Capability, Holder {
       const why = isFull ? 'the disk has no room' : describeError(error)
       keep(`dead letters hold the oldest segment, and cannot be moved (${why}): ${WAYS_OUT}`)
     }
+  }
+
+  /**
+   * Copies are due again at once while another program fills the disk. A move frees only the other
+   * bytes of the log, so these have to pay for it, unless sends wait for any space.
+   */
+  #isMoveInVain(endOffset: number): boolean {
+    const { log } = this.#parts.store
+    const { segmentBytes } = log.segments
+    const startOffset = endOffset - segmentBytes
+    const copyBytes = this.mover.copyBytesFrom(startOffset)
+    const otherBytes = log.appendedOffset - startOffset - copyBytes
+    return otherBytes < Math.max(segmentBytes / 2, log.obstacle === undefined ? copyBytes : 0)
   }
 
   /** The queues with unfinished letters before a physical offset. */

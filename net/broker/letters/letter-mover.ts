@@ -15,7 +15,7 @@ import { createRecordView, readRecord } from '../../../engine/format/record-deco
 import { messagesIn, type StoredMessage } from '../../../engine/format/stored-message.ts'
 import type { QueueKey, Store } from '../../../workers/store/store.ts'
 import { formatMove, historyOf, MOVE_PROPERTY } from '../../protocol/dead-letters.ts'
-import type { OffsetRange } from '../../protocol/offset-ranges.ts'
+import { addRange, type OffsetRange, sizeOf, within } from '../../protocol/offset-ranges.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { BrokerError } from '../base/broker-error.ts'
 import { assertDurable, type Durability } from '../base/durability.ts'
@@ -55,6 +55,8 @@ export class LetterMover {
   readonly #parts: LetterMoverParts
   /** Whether the ledger may lack copies that are in the log. */
   #mayLackCopies = true
+  /** The physical offsets of the copies that this process has written. */
+  #written: OffsetRange[] = []
 
   constructor(parts: LetterMoverParts) {
     this.#parts = parts
@@ -63,6 +65,14 @@ export class LetterMover {
   /** The bytes that moved letters may take. */
   get spaceBytes(): number {
     return DISK_SHARE * this.#parts.store.retention.diskBytes
+  }
+
+  /** The bytes of the log from a physical offset on that are copies of unfinished letters. */
+  copyBytesFrom(from: number): number {
+    const runs = this.runs()
+    const wholeBytes = runs.reduce((sum, { run }) => sum + run.bytes, 0)
+    const share = runs.reduce((sum, { bytes }) => sum + bytes, 0) / Math.max(1, wholeBytes)
+    return share * sizeOf(within(this.#written, { from, to: Infinity }))
   }
 
   /** Runs a task alone, with all copies in the ledger. */
@@ -75,11 +85,17 @@ export class LetterMover {
 
   /**
    * Moves the letters of these queues that lie before a physical offset.
+   * @param isEarly the segment has not expired. Only letters that have may then make room.
    * @throws {StoreError} when the disk has no room
-   * @throws {BrokerError} when the move cannot be made durable
+   * @throws {BrokerError} when the move cannot be made durable, or young letters fill their space
    */
-  async move(queues: readonly QueueKey[], endOffset: number): Promise<void> {
-    const { ledger } = this.#parts
+  async move(queues: readonly QueueKey[], endOffset: number, isEarly: boolean): Promise<void> {
+    const { ledger, store } = this.#parts
+    const youngMs = isEarly ? store.log.clock() - store.config.fileReservedMs : Infinity
+    const makeRoom = (): void => {
+      if (!this.#expireOldest(youngMs)) throw failure('moved ones take a tenth of the disk')
+    }
+    makeRoom()
     const left = [...queues]
     const setMoving = (isMoving: boolean): void => {
       for (const queue of queues) if (this.#exists(queue)) ledger.setMoving(queue, isMoving)
@@ -87,7 +103,11 @@ export class LetterMover {
     await this.alone(async () => setMoving(true))
     try {
       await this.whenDurable()
-      while (left.length > 0) await this.alone(() => this.#moveBatch(left, endOffset))
+      while (left.length > 0) {
+        await this.alone(() => this.#moveBatch(left, endOffset))
+        if (left.length > 0) makeRoom()
+      }
+      this.#expireOldest(youngMs)
     } catch (error) {
       this.#mayLackCopies = true
       throw error
@@ -141,12 +161,15 @@ export class LetterMover {
 
   /** Removes the queues that it has completed from `left`. */
   async #moveBatch(left: QueueKey[], endOffset: number): Promise<void> {
-    const { durability, ledger } = this.#parts
+    const { durability, ledger, store } = this.#parts
     const letters = await this.#nextBatch(left, endOffset)
     const needed = letters.filter(({ queue }) => this.#exists(queue))
     if (needed.length === 0) return
     this.#mayLackCopies = true
+    const from = store.log.appendedOffset
     const results = await Promise.allSettled(needed.map((letter) => this.#copy(letter)))
+    this.#written = within(this.#written, { from: store.log.segments.startOffset, to: from })
+    addRange(this.#written, { from, to: store.log.appendedOffset })
     if (!(await durability.whenSettled())) throw notSettled()
     for (const [at, result] of results.entries()) {
       const { message, queue } = needed[at]!
@@ -159,7 +182,6 @@ export class LetterMover {
       if (this.#exists(queue)) ledger.setMoving(queue, true)
     }
     this.#mayLackCopies = false
-    this.#expireOldest()
     for (const result of results) if (result.status === 'rejected') throw result.reason
   }
 
@@ -212,14 +234,16 @@ export class LetterMover {
     this.#parts.ledger.noteCopy(queue, copy, this.spaceBytes / RUNS_PER_SPACE)
   }
 
-  #expireOldest(): void {
+  /** Letters from `youngMs` on stay. @returns whether the rest fits into its space */
+  #expireOldest(youngMs: number): boolean {
     const runs = this.runs()
     let excessBytes = runs.reduce((sum, { bytes }) => sum + bytes, 0) - this.spaceBytes
     for (const { queue, run, bytes } of runs) {
-      if (excessBytes <= 0) return
+      if (excessBytes <= 0 || run.newestMs >= youngMs) break
       this.#parts.ledger.expire(queue, run, 'letters')
       excessBytes -= bytes
     }
+    return excessBytes <= 0
   }
 
   /** Completes the moves that an earlier master, or a failure, has left. */

@@ -6,6 +6,7 @@ import type { MessageFilter, Store } from '../../../workers/store/store.ts'
 import { RetryKind } from '../../protocol/pop/retry-topics.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { BrokerError } from '../base/broker-error.ts'
+import type { LetterReads } from '../letters/letter-reads.ts'
 import type { Allowance } from '../limits/allowance.ts'
 import { offsetKeyOf } from '../offsets/consumer-offsets.ts'
 import type { GroupTopics } from '../offsets/group-topics.ts'
@@ -59,6 +60,7 @@ export interface PopAttemptParts {
   readonly groupTopics: Pick<GroupTopics, 'noteUse'>
   readonly stats: BrokerStats
   readonly retention: Pick<Retention, 'noteExpiredRetries' | 'noteHidden'>
+  readonly letterReads: Pick<LetterReads, 'notePopped'>
   readonly queues: PopQueues
   readonly reader: QueueReader
   readonly poisonLimiter: PoisonMessageLimiter
@@ -342,6 +344,7 @@ export class PopAttempt implements PopResult, LightAttempt {
       const isBehind = this.messages.length > 0 && (!queue.isOrderly || popped.length === 0)
       this.messages.push({ handle, record: own, reconsumeTimes })
       popped.push(isLast && isBehind ? { ...delivery, isSuspended: true } : delivery)
+      if (retryKind === RetryKind.NONE) this.#parts.letterReads.notePopped(queue, queueOffset)
       this.#bytesLeft -= record.length
       this.#shareLeft -= share
       this.#isClosed = isAlone

@@ -60,6 +60,7 @@ export interface PopServiceParts extends PopAdmissionParts, Omit<RetryCopierPart
   readonly polls: LongPolls
   readonly stuck: StuckQueues
   readonly retention: PopAttemptParts['retention']
+  readonly letterReads: PopAttemptParts['letterReads']
   readonly groupTopics: GroupTopics
 }
 
@@ -146,7 +147,14 @@ export class PopService implements PopOperations, Capability {
       onUnlocked: (queue) => this.#wake(queue),
     })
     const shared = { config, groups, groupTopics, retention, store, stats }
-    this.#parts = { queues, reader, poisonLimiter, redelivery: this.#redelivery, ...shared }
+    this.#parts = {
+      letterReads: parts.letterReads,
+      queues,
+      reader,
+      poisonLimiter,
+      redelivery: this.#redelivery,
+      ...shared,
+    }
     this.#reviveLog = new ReviveLog({ ...parts, copier })
     queues.restore()
     this.#broadcasts = new Broadcasts({ ...parts, queues })

@@ -25,6 +25,7 @@ import { BrokerError } from '../base/broker-error.ts'
 import type { Capability } from '../base/capability.ts'
 import type { HotRoute, Route } from '../base/routes.ts'
 import { storeFailure } from '../base/store-failure.ts'
+import type { LetterReads } from '../letters/letter-reads.ts'
 import type { Allowance } from '../limits/allowance.ts'
 import type { Limiter } from '../limits/limiter.ts'
 import type { RateLimits } from '../limits/rate-limits.ts'
@@ -61,6 +62,7 @@ export interface PullParts {
   readonly positions: Pick<ConsumerPositions, 'accept' | 'isReset' | 'placeOf' | 'noteDelivered'>
   readonly stats: BrokerStats
   readonly retention: Pick<Retention, 'noteHidden' | 'noteMissed' | 'noteRead'>
+  readonly letterReads: Pick<LetterReads, 'notePulled'>
   readonly advice: ReaderAdvice
   readonly polls: LongPolls
   readonly stuck: Pick<StuckQueues, 'noteRead' | 'watch'>
@@ -327,6 +329,7 @@ export class PullHandler implements PullServer, StoreListener, Capability {
     const code = isSentBack ? ResponseCode.PULL_RETRY_IMMEDIATELY : ownCode
     const brokerId = advice.brokerFor(group, result.isFarBehind)
     this.forget(pull)
+    if (code === ResponseCode.SUCCESS) this.#parts.letterReads.notePulled(pull, result)
     this.#responder.answer(pull, result, { code, brokerId })
     const stats = this.#parts.stats.pullStats(group, topic)
     if (!this.#parts.store.isLight(topic)) {

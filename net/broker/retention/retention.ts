@@ -165,9 +165,12 @@ export class Retention implements Capability, Holder {
   }
 
   /** A pull has got the messages before an offset. @param offsetKey `topic@group` */
-  noteRead(pull: GroupQueue & { readonly offsetKey: string }, nextOffset: number): void {
+  noteRead(
+    pull: GroupQueue & { readonly offsetKey: string; readonly askedOffset: number },
+    nextOffset: number,
+  ): void {
     if (this.#parts.offsets.plain.entries.has(pull.offsetKey)) return
-    this.#unread.noteRead(pull.group, pull.topic, pull.queueId, nextOffset)
+    this.#unread.noteRead(pull, pull.askedOffset, nextOffset)
   }
 
   onDeleting(cause: DeletionCause): void {

@@ -12,6 +12,7 @@ import type { Holder, Question, SegmentRange, Store } from '../../../workers/sto
 import { int64, numberMap } from '../../protocol/json-shape.ts'
 import {
   BENCH_TOPIC_PREFIX,
+  BROWSING_GROUP,
   DEAD_LETTER_PREFIX,
   RETRY_PREFIX,
   TOOLS_GROUP,
@@ -27,6 +28,7 @@ import type { Topic } from '../topics/topic.ts'
 import { isLiteTopic } from '../topics/topic-attributes.ts'
 import type { TopicConfigs } from '../topics/topic-configs.ts'
 import type { HoldRules } from './hold-rules.ts'
+import type { GroupQueue } from './lost-messages.ts'
 
 /** Retries and dead letters have holds of their own, and a benchmark's messages need none. */
 const OWN_PREFIXES = [RETRY_PREFIX, DEAD_LETTER_PREFIX, BENCH_TOPIC_PREFIX]
@@ -102,9 +104,13 @@ export class UnreadTopics extends SavedMap<Map<number, number>> implements Repli
     groups.onChange(noteParents)
   }
 
-  /** A consumer without offsets has pulled up to an offset. Tools that browse do not count. */
-  noteRead(group: string, topic: string, queueId: number, nextOffset: number): void {
+  /**
+   * A consumer without offsets has pulled these. Admin tools do not count, nor does a command that
+   * skips the oldest unread message.
+   */
+  noteRead({ group, queueId, topic }: GroupQueue, fromOffset: number, nextOffset: number): void {
     if (!this.#isMaster || group === TOOLS_GROUP) return
+    if (group === BROWSING_GROUP && fromOffset > this.#firstUnread({ topic, queueId })) return
     if (this.#parts.topics.find(topic) !== undefined) this.#raise(topic, queueId, nextOffset)
   }
 

@@ -132,6 +132,22 @@ export async function finishLetters(
   return readAnswer(broker.address, () => decodeBody(FinishedDeadLetters, body)).count
 }
 
+/**
+ * Call it before a resend: a letter that then cannot be finished would be delivered again by the
+ * next one.
+ * @returns false if the broker finishes no letters, or not for this user
+ * @throws {ClientError} as any request
+ */
+export async function mayFinish(admin: AdminClient, queue: LetterQueue): Promise<boolean> {
+  try {
+    await finishLetters(admin, queue, [])
+    return true
+  } catch (error) {
+    if (isUnknownRequest(error)) return false
+    throw error
+  }
+}
+
 export function rangeOf({ queueOffset }: Pick<ReceivedMessage, 'queueOffset'>): OffsetRange {
   return { from: queueOffset, to: queueOffset + 1 }
 }

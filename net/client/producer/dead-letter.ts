@@ -6,13 +6,14 @@ import { propertiesToString } from '../../../engine/format/properties-codec.ts'
 import { MOVE_PROPERTY, RESENT_FOR_PROPERTY } from '../../protocol/dead-letters.ts'
 import type { SendLink } from '../../protocol/linked-send.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
+import { ResponseCode } from '../../protocol/response-code.ts'
 import {
   GetSubscriptionGroupConfigRequestHeader,
   LITE_PARENT_ATTRIBUTE,
   SubscriptionGroupConfig,
 } from '../../protocol/subscription-group.ts'
 import { MASTER_ID } from '../../protocol/topic-route.ts'
-import { AdminCalls } from '../admin/admin-calls.ts'
+import { AdminCalls, isRefusal } from '../admin/admin-calls.ts'
 import { brokerFor } from '../instance/broker-choice.ts'
 import { ClientInstance } from '../instance/client-instance.ts'
 import type { ClientOptions } from '../instance/client-options.ts'
@@ -95,7 +96,18 @@ export class DeadLetterSender implements AsyncDisposable {
     if (routes.masterAddress(brokerName) === undefined) await routes.refresh(message.queue.topic)
     const choice = { topic: retryTopicOf(group), brokerName, queueId: 0 }
     const again = { ...outgoing(message, choice.topic, group), link }
-    return this.#pipeline.send(again, { timeoutMs: SEND_TIMEOUT_MS, choice })
+    try {
+      return await this.#pipeline.send(again, { timeoutMs: SEND_TIMEOUT_MS, choice })
+    } catch (error) {
+      // That broker is read-only or full.
+      const { NO_PERMISSION, SERVICE_NOT_AVAILABLE } = ResponseCode
+      const isClosed = [NO_PERMISSION, SERVICE_NOT_AVAILABLE].some((code) => isRefusal(error, code))
+      if (!isClosed || link !== undefined) throw error
+      const route = routes.knownWriteRoute(choice.topic) ?? (await routes.refresh(choice.topic))
+      const other = route?.writeQueues.find((queue) => queue.brokerName !== brokerName)
+      if (other === undefined) throw error
+      return this.#pipeline.send(again, { timeoutMs: SEND_TIMEOUT_MS, choice: other })
+    }
   }
 
   [Symbol.asyncDispose](): Promise<void> {

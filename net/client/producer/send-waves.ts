@@ -121,8 +121,8 @@ export function linkIn(options: LinkedOptions): SendLink | undefined {
 
 /** Whether the message is certainly not stored, perhaps because of the other sends. */
 function mayPassAlone(error: unknown): boolean {
-  const isBusy = isRefusal(error, ResponseCode.SYSTEM_BUSY)
-  return isBusy || isRefusal(error, LINK_BROKEN) || isUnknownRequest(error)
+  const codes = [LINK_BROKEN, ResponseCode.SYSTEM_BUSY, ResponseCode.SERVICE_NOT_AVAILABLE]
+  return codes.some((code) => isRefusal(error, code)) || isUnknownRequest(error)
 }
 
 function notSent(cause: unknown): ClientError {

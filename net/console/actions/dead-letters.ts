@@ -4,6 +4,7 @@ import {
   type Letter,
   type LetterQueue,
   letterQueuesAt,
+  mayFinish,
   messagesAt,
   rangeOf,
 } from '../../client/admin/dead-letters.ts'
@@ -105,8 +106,8 @@ async function resend(workspace: Workspace, input: Input): Promise<readonly Rese
   if (places.length > RESEND_MAX)
     throw invalid('Select at most {count} messages.', { count: RESEND_MAX })
   const queues = await queuesOf(admin, group)
-  // A letter that is resent and cannot be finished would be offered again.
-  for (const queue of queues) if (queue.canFinish) await finishLetters(admin, queue, [])
+  const keeping = new Set<LetterQueue>()
+  for (const queue of queues) if (!(await mayFinish(admin, queue))) keeping.add(queue)
   const sent = new Map<LetterQueue, Map<string, ReceivedMessage>>()
   const errors = new Map<string, string>()
   const found = await inParallel(places, async (place) => {
@@ -127,7 +128,7 @@ async function resend(workspace: Workspace, input: Input): Promise<readonly Rese
     oldestFirst.map(async ({ message, place, queue }) => {
       try {
         await workspace.deadLetterSender.send(message, group, toOrigin, waves)
-        if (queue.canFinish) sent.getOrInsert(queue, new Map()).set(place, message)
+        if (!keeping.has(queue)) sent.getOrInsert(queue, new Map()).set(place, message)
       } catch (error) {
         errors.set(place, failureText(error))
       }

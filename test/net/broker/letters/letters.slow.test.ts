@@ -2,7 +2,7 @@
  * Goal: a dead letter stays, once, until it is finished, and holds no segment.
  * Method: raw requests, and segments that are deleted by moving the broker's clock.
  */
-import { cpSync } from 'node:fs'
+import { cpSync, statfsSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test, vi } from 'vitest'
 import { messagesIn } from '../../../../engine/format/stored-message.ts'
@@ -34,9 +34,9 @@ class Letters extends Subscription {
     super(ask, '%DLQ%failing', 'failing')
   }
 
-  async add(bodies: readonly string[]): Promise<void> {
+  async add(bodies: readonly string[], more = {}): Promise<void> {
     await this.saveGroup({})
-    const fields = sendFields(`%RETRY%${this.group}`, { e: 0, j: 17 })
+    const fields = sendFields(`%RETRY%${this.group}`, { e: 0, j: 17, ...more })
     for (const body of bodies) {
       const sent = await this.ask(RequestCode.SEND_MESSAGE_V2, fields, Buffer.from(body))
       if (sent.code !== 0) throw new Error(sent.remark)
@@ -74,6 +74,13 @@ class Letters extends Subscription {
   }
 }
 
+async function pull(reader: Subscription, queueOffset: number, subscription = '*'): Promise<void> {
+  await reader.saveGroup({})
+  const fields = { consumerGroup: reader.group, queueOffset, subscription }
+  const ask = () => reader.ask(RequestCode.PULL_MESSAGE, pullFields(reader.topic, fields))
+  await expect.poll(async () => (await ask()).code).toBe(0)
+}
+
 /** Expires the log so far. */
 async function expire(running: PopBroker): Promise<void> {
   await filled(running)
@@ -109,6 +116,7 @@ test('a commit in their topic finishes letters, but an offset reset does not', a
   const letters = new Letters(running.ask)
   await letters.add(['a', 'b', 'c'])
   const repairs = new Subscription(running.ask, letters.topic)
+  await pull(repairs, 0)
   await commit(repairs, 1)
   const reset = { topic: letters.topic, group: repairs.group, timestamp: -1, isForce: true }
   await repairs.demand(RequestCode.INVOKE_BROKER_TO_RESET_OFFSET, reset)
@@ -119,6 +127,45 @@ test('a commit in their topic finishes letters, but an offset reset does not', a
   await letters.demand(RequestCode.DELETE_TOPIC_IN_BROKER, { topic: letters.topic })
   await letters.add(['new'])
   expect(await letters.unfinished()).toEqual(['new'])
+})
+
+test('letters that a group passes by its start offset or its filter stay', async () => {
+  await using running = await PopBroker.start({ store: STORE })
+  const letters = new Letters(running.ask)
+  await letters.add(['before', 'paid'], { i: 'TAGS\u0001pay\u0002' })
+  await letters.add(['shipped'], { i: 'TAGS\u0001ship\u0002' })
+  await letters.readable()
+  const repairs = new Subscription(running.ask, letters.topic)
+  await pull(repairs, 1, 'pay')
+  await commit(repairs, 3)
+  expect(await letters.unfinished()).toEqual(['before', 'shipped'])
+})
+
+test('an acknowledged pop finishes a letter', async () => {
+  await using running = await PopBroker.start({ store: STORE })
+  const letters = new Letters(running.ask)
+  await letters.add(['a', 'b'])
+  const repairs = new Subscription(running.ask, letters.topic)
+  await repairs.saveGroup({})
+  const [first] = await repairs.take(2)
+  await repairs.ack(first!)
+  await expect.poll(() => letters.unfinished(), { timeout: 10_000 }).toEqual(['b'])
+})
+
+test('a master moves letters for a slave, although a forgotten group holds its own copy', async () => {
+  await using running = await PopBroker.start({ store: STORE })
+  const letters = new Letters(running.ask)
+  await letters.add(['a'])
+  await commit(await filled(running), 0)
+  running.nowMs += 5 * HOUR_MS
+  const { holds, log, retention } = storeOf(running.broker)
+  await until(() => holds.local?.owner === 'groups')
+  const wanted = { endOffset: log.segments.segmentBytes, isExpired: true }
+  await until(() => {
+    retention.serveSlaves({ wanted, shortage: undefined, endOffset: Infinity })
+    return retention.releasedOffset === wanted.endOffset
+  })
+  expect(await letters.state()).toMatchObject({ unfinished: [{ from: 1, to: 2 }] })
 })
 
 test("moved letters expire with their topic's reserve.time, and are counted", async () => {
@@ -201,4 +248,24 @@ test.skipIf(disk === undefined)('beyond a tenth of the disk, the oldest expire',
   const warned = running.log.findIndex((line) => /a tenth of the disk.*agena dlq/.test(line))
   const lost = running.log.findLastIndex((line) => /\(17 in total\): moved dead/.test(line))
   expect([warned >= 0, lost > warned]).toEqual([true, true])
+})
+
+test.skipIf(disk === undefined).each([
+  ['are not moved in circles', 30, /little but dead letters/],
+  ['do not expire', 80, /take a tenth of the disk/],
+])('beside the files of another program, young letters %s', async (_, count, reason) => {
+  using mounted = SmallDisk.mount(32)!
+  await using running = await PopBroker.start({ store: { ...STORE, diskFreeBytesMin: 2 ** 18 } })
+  await running.broker.close()
+  await running.open(join(mounted.path, 'store'))
+  const letters = new Letters(running.ask)
+  await letters.add(large(count))
+  await running.broker.close()
+  await running.open(join(mounted.path, 'store'))
+  const { bavail, blocks, bsize } = statfsSync(mounted.path)
+  const leftBytes = 0.1 * blocks * bsize
+  writeFileSync(join(mounted.path, 'other'), Buffer.alloc(bavail * bsize - leftBytes, 1))
+  const { holds } = storeOf(running.broker)
+  await expect.poll(() => holds.local?.reason, { timeout: 30_000 }).toMatch(reason)
+  expect(await letters.unfinished()).toHaveLength(count)
 })

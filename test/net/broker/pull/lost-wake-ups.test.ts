@@ -168,6 +168,7 @@ class Interleaving {
         noteMissed: () => undefined,
         noteRead: () => undefined,
       },
+      letterReads: { notePulled: () => undefined },
       positions: {
         isReset: () => false,
         placeOf: () => undefined,
