@@ -6,7 +6,7 @@ import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import type { ConnectionOptions } from 'node:tls'
 import { assert } from '../../../engine/base/assert.ts'
-import { describeError } from '../../../engine/base/errors.ts'
+import { describeError, StoreError } from '../../../engine/base/errors.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { clearTimeout, performance, setTimeout } from '../../../engine/base/real-timers.ts'
 import { toError } from '../../../engine/base/realms.ts'
@@ -191,13 +191,14 @@ export class MasterLink implements StoreListener {
       if (this.#isClosed) return
       const failure = describeError(error)
       if (failure !== this.#failure) logger.warn(`replication stalled: ${failure}`)
-      this.#timer = setTimeout(() => void this.#run(), this.#retryMs)
+      this.#timer = setTimeout(() => void this.#run(), this.#retryMsAfter(error))
       this.#failure = failure
     }
   }
 
-  /** Pause before the next attempt. */
-  get #retryMs(): number {
+  #retryMsAfter(error: unknown): number {
+    // Another connection does not mend this broker's own disk.
+    if (error instanceof StoreError) return RETRY_MS
     if (this.#parts.member !== undefined) return ELECTED_RETRY_MS
     return this.#failure === '' ? FIRST_RETRY_MS : RETRY_MS
   }
