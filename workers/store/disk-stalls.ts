@@ -1,3 +1,4 @@
+import { StoreError } from '../../engine/base/errors.ts'
 import type { Logger } from '../../engine/base/logger.ts'
 import { clearTimeout, setTimeout } from '../../engine/base/real-timers.ts'
 import { SECOND_MS } from '../../engine/base/units.ts'
@@ -25,10 +26,18 @@ export class DiskStalls {
     this.#parts = parts
   }
 
-  /** Whether the present flush has exceeded `syncFlushTimeout`. Cheap enough for each send. */
-  get isOverdue(): boolean {
+  /** Set while the present flush exceeds `syncFlushTimeout`. */
+  get obstacle(): StoreError | undefined {
     const { state, config } = this.#parts
-    return this.#stall !== undefined && state.flushingMs > config().syncFlushTimeoutMs
+    const { syncFlushTimeoutMs: limitMs } = config()
+    if (state.flushingMs <= limitMs) return undefined
+    const message = `a flush has taken more than ${limitMs} ms (syncFlushTimeout)`
+    return new StoreError('STORE_NOT_READY', message)
+  }
+
+  /** The same for a flush that was requested. Cheap enough for each send. */
+  get isOverdue(): boolean {
+    return this.#stall !== undefined && this.obstacle !== undefined
   }
 
   /** Call it when a flush is requested. It watches until no request is left. */

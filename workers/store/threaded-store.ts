@@ -305,11 +305,7 @@ export class ThreadedStore extends Lifecycle {
 
   /** @internal Why the store is unfit for a master: appends fail, or a flush is overdue. */
   get obstacle(): StoreError | undefined {
-    const { obstacle } = this.log
-    const { syncFlushTimeoutMs: limitMs } = this.#config
-    if (obstacle !== undefined || this.#state.flushingMs <= limitMs) return obstacle
-    const message = `a flush has taken more than ${limitMs} ms (syncFlushTimeout)`
-    return new StoreError('STORE_NOT_READY', message)
+    return this.log.obstacle ?? this.#stalls.obstacle
   }
 
   /** @internal See {@link DiskStalls.isOverdue}. */
