@@ -43,7 +43,9 @@ describe('on a broker', () => {
   beforeAll(async () => {
     issuer = await Issuer.make()
     const { certPath: serverCertPath, keyPath: serverKeyPath } = await issuer.issue('broker')
-    broker = await RunningStandalone.start({ tls: { serverCertPath, serverKeyPath } })
+    // A slow flush would limit the round trips of the busy clients.
+    const store = { flush: 'async' } as const
+    broker = await RunningStandalone.start({ store, tls: { serverCertPath, serverKeyPath } })
   })
   afterAll(async () => {
     await broker[Symbol.asyncDispose]()
