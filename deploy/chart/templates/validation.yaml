@@ -23,7 +23,7 @@
 {{- else if and (not $hasUsers) (or .existingSecret .adminPassword .brokersPassword) }}
 {{- fail "accessControl has users, but they have no effect with accessControl.enabled=false" }}
 {{- else if not (or $hasUsers (hasKey . "enabled") (eq (include "agena.chosenAccess" $.Values.broker.settings) "off")) }}
-{{- fail "every pod of the cluster could read and delete all messages: set accessControl.existingSecret, or accessControl.adminPassword and brokersPassword, or turn access control off with accessControl.enabled=false, as a release without users has it" }}
+{{- fail "every client that can connect could read and delete all messages: set accessControl.existingSecret, or accessControl.adminPassword and brokersPassword, or turn access control off with accessControl.enabled=false, as a release without users has it" }}
 {{- end }}
 {{- end }}
 

@@ -17,6 +17,7 @@ import type { BrokerConfig } from '../options/broker-options.ts'
 import { GUARDS } from '../options/guards.ts'
 
 const FILE = 'agena/guards.json'
+const REPORT = 'accessControl=report'
 
 interface Saved {
   readonly guards: readonly string[]
@@ -74,10 +75,18 @@ export class GuardRecord {
   /** Saves the present guards. A failure is only logged: a full disk must not prevent a start. */
   save(): Promise<void> {
     return this.#writes.run(async () => {
-      const guards = guardsOf(this.#config)
-      const next =
-        guards.length === 0 ? UNGUARDED : { guards, offLines: givenOffLines(this.#config) }
+      const config = this.#config
+      const present = guardsOf(config)
+      // A trial with `report` is no decision to stay open.
+      const isPaused = (name: string) =>
+        config.accessControl === 'report' && GUARDS[name]?.off.includes(REPORT) === true
+      const paused = this.#saved?.guards.filter(isPaused) ?? []
+      const guards = [...paused, ...present]
+      const offLines = config.origins.offLines.filter((line) => line !== REPORT)
+      const next = guards.length === 0 ? UNGUARDED : { guards, offLines }
       if (isDeepStrictEqual(next, this.#saved)) return
+      const ended = this.#saved?.guards.filter((name) => !guards.includes(name)) ?? []
+      if (ended.length > 0) this.#logger.warn(`the store no longer has ${ended.join(' and ')}`)
       try {
         await replaceStoreFile(this.#path, JSON.stringify(next))
         this.#saved = next
@@ -99,6 +108,6 @@ function guardsOf(config: BrokerConfig): string[] {
 
 /** A request or a reload may have changed `accessControl` since the start. */
 function givenOffLines({ accessControl, origins }: BrokerConfig): string[] {
-  const fixed = origins.offLines.filter((line) => line !== 'accessControl=report')
-  return accessControl === 'report' ? [...fixed, 'accessControl=report'] : fixed
+  const fixed = origins.offLines.filter((line) => line !== REPORT)
+  return accessControl === 'report' ? [...fixed, REPORT] : fixed
 }

@@ -164,7 +164,11 @@ export class LossForecast {
       kept ??= new Set(
         inLog.filter((one) => this.#isKept(one)).map((one) => offsetKeyOf(one.topic, one.group)),
       )
-      const risk = `${count} unconsumed messages of ${topic} are near the end of their retention`
+      const isEarly = this.#occasion === 'early' && !this.#expiring.has(key)
+      const where = isEarly
+        ? 'among the oldest on a filling disk'
+        : 'near the end of their retention'
+      const risk = `${count} unconsumed messages of ${topic} are ${where}`
       const effect =
         kept.has(key) && !this.#expiring.has(key)
           ? `group ${group} will keep retention from freeing space: ${WAYS_OUT}`

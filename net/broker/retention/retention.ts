@@ -165,12 +165,9 @@ export class Retention implements Capability, Holder {
   }
 
   /** A pull has got the messages before an offset. @param offsetKey `topic@group` */
-  noteRead(
-    pull: GroupQueue & { readonly offsetKey: string; readonly askedOffset: number },
-    nextOffset: number,
-  ): void {
+  noteRead(pull: GroupQueue & { readonly offsetKey: string }, nextOffset: number): void {
     if (this.#parts.offsets.plain.entries.has(pull.offsetKey)) return
-    this.#unread.noteRead(pull, pull.askedOffset, nextOffset)
+    this.#unread.noteRead(pull, nextOffset)
   }
 
   onDeleting(cause: DeletionCause): void {

@@ -33,8 +33,8 @@ import type { GroupQueue } from './lost-messages.ts'
 /** Retries and dead letters have holds of their own, and a benchmark's messages need none. */
 const OWN_PREFIXES = [RETRY_PREFIX, DEAD_LETTER_PREFIX, BENCH_TOPIC_PREFIX]
 const WAYS_OUT =
-  'consume them, shorten the reserve.time of the topic (agena admin updateTopic), or delete it ' +
-  '(agena admin deleteTopic)'
+  'consume them with a group, shorten the reserve.time of the topic (agena admin updateTopic), ' +
+  'or delete it (agena admin deleteTopic)'
 
 export interface UnreadTopicsParts {
   readonly store: Store
@@ -104,13 +104,9 @@ export class UnreadTopics extends SavedMap<Map<number, number>> implements Repli
     groups.onChange(noteParents)
   }
 
-  /**
-   * A consumer without offsets has pulled these. Admin tools do not count, nor does a command that
-   * skips the oldest unread message.
-   */
-  noteRead({ group, queueId, topic }: GroupQueue, fromOffset: number, nextOffset: number): void {
-    if (!this.#isMaster || group === TOOLS_GROUP) return
-    if (group === BROWSING_GROUP && fromOffset > this.#firstUnread({ topic, queueId })) return
+  /** A consumer without offsets has pulled up to an offset. Tools that browse do not count. */
+  noteRead({ group, queueId, topic }: GroupQueue, nextOffset: number): void {
+    if (!this.#isMaster || group === TOOLS_GROUP || group === BROWSING_GROUP) return
     if (this.#parts.topics.find(topic) !== undefined) this.#raise(topic, queueId, nextOffset)
   }
 

@@ -41,8 +41,8 @@ export async function openBrokerStore(
   }
   // A restore brings saved settings, and retention must not begin without them.
   await settings.load()
-  assertProtected(config)
   guards.check()
+  assertProtected(config)
   const options = { ...withRetention(config, extras.logger), ...extras, tier }
   const batchTopics = savedBatchTopics(storeLayout(directory).config)
   const store = await ThreadedStore.open(directory, options, batchTopics, false, isOwnerReady)

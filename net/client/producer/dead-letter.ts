@@ -122,8 +122,13 @@ export class DeadLetterSender implements AsyncDisposable {
     const { address } = await brokerFor(this.#instance.routes, queue, MASTER_ID)
     const code = RequestCode.GET_SUBSCRIPTIONGROUP_CONFIG
     const calls = new AdminCalls(this.#instance)
-    const config = await calls.brokerBody(address, code, SubscriptionGroupConfig, { extFields })
-    if (!config.attributes?.get(LITE_PARENT_ATTRIBUTE)) {
+    const config = await calls
+      .brokerBody(address, code, SubscriptionGroupConfig, { extFields })
+      .catch((error: unknown) => {
+        // The user need not see the group: a broker that finishes letters checks this too.
+        if (!isRefusal(error, ResponseCode.NO_PERMISSION)) throw error
+      })
+    if (!config?.attributes?.get(LITE_PARENT_ATTRIBUTE)) {
       this.#checked = { group, untilMs: performance.now() + CHECKED_MS }
       return
     }

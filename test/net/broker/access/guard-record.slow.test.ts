@@ -37,6 +37,14 @@ test('neither a lost setting nor a restore opens a guarded store', async () => {
   expect(await outcomeOf(data)).toBe('off')
 })
 
+test('a start with report does not end the guard', async () => {
+  using folder = temporaryFolder('guards')
+  await outcomeOf(folder.path, 'accessControl=enforce')
+  expect(await outcomeOf(folder.path, 'accessControl=report')).toBe('report')
+  expect(await outcomeOf(folder.path, 'accessControl=report')).toBe('report')
+  expect(await outcomeOf(folder.path)).toBe(UNPROTECTED)
+})
+
 test('a tier restores the guard', async () => {
   using folder = temporaryFolder('guards')
   const tier = [`tier=${join(folder.path, 'tier')}`, 'brokerName=a']

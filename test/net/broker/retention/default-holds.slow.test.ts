@@ -4,7 +4,7 @@
  */
 import { expect, test } from 'vitest'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
-import { TOOLS_GROUP } from '../../../../net/protocol/system-topics.ts'
+import { BROWSING_GROUP, TOOLS_GROUP } from '../../../../net/protocol/system-topics.ts'
 import { BrokerGroup } from '../../../helpers/broker-group.ts'
 import { pullFields } from '../../../helpers/running-standalone.ts'
 import { until } from '../../../helpers/until.ts'
@@ -93,6 +93,7 @@ test('a topic without a group stays until it is read, but not beyond its age', a
     return reader.demand(RequestCode.PULL_MESSAGE, fields)
   }
   await pull(TOOLS_GROUP, 22)
+  await pull(BROWSING_GROUP, 22)
   await pull('broadcast', 11)
   await restart(running)
   await set(running.ask, NO_SPACE)
