@@ -110,22 +110,36 @@ export class PullAdmission {
       throw new PullForbidden(remark, ForbiddenType.BROADCASTING)
     }
     checkNotForbidden(groups, group, topic)
-    const subscription = clients.subscriptionOf(group, topic)
-    if (subscription === undefined) {
+    const newest = clients.subscriptionOf(group, topic)
+    if (newest === undefined) {
       const returning = isMember ? undefined : this.#returningFilter(pull)
       if (returning !== undefined) return returning.filter
       const remark = `no heartbeat of group ${group} has a subscription to ${topic}`
       throw new BrokerError(ResponseCode.SUBSCRIPTION_NOT_EXIST, remark)
     }
+    const told = members?.kindOf(pull.connection)?.subscriptions.get(topic)
+    const isBroadcasting = members?.isBroadcasting === true
+    if (isBroadcasting && told === undefined && pull.subVersion !== newest.subVersion) {
+      // The known filter may be another member's. Consumers compare tags themselves.
+      if (isTagType(pull.expressionType)) return undefined
+      const remark = `no heartbeat of this consumer of ${group} has a subscription to ${topic}`
+      throw new BrokerError(ResponseCode.SUBSCRIPTION_NOT_EXIST, remark)
+    }
+    const own = told ?? newest
+    // A broadcasting member reads all queues, so the filters of the others do not concern it.
+    const subscription = isBroadcasting ? own : newest
     if (subscription.subVersion < pull.subVersion) {
       if (this.#takesAll(pull, subscription)) return undefined
       const remark = `the subscription of group ${group} to ${topic} is newer than its heartbeat`
       throw new BrokerError(ResponseCode.SUBSCRIPTION_NOT_LATEST, remark)
     }
-    const own = members?.kindOf(pull.connection)?.subscriptions.get(topic) ?? subscription
     const either = own === subscription ? undefined : this.#eitherFilter(own, subscription)
     if (either?.isSame === false) return either.filter
-    if (!isTagType(subscription.expressionType)) return this.#propertyFilter(pull, subscription)
+    const { expressionType, subString } = subscription
+    if (!isTagType(expressionType)) {
+      if (subscription === newest) return this.#propertyFilter(pull, subscription)
+      return this.#ownFilters.get(expressionType, subString, this.#parts.config.enablePropertyFilter)
+    }
     let known = this.#tagFilters.get(subscription)
     if (known === undefined) {
       known = { filter: tagFilterOf(subscription) }
@@ -153,7 +167,7 @@ export class PullAdmission {
   }
 
   /**
-   * A member gets what it has subscribed to, whoever else joins. As in RocketMQ, it also gets the
+   * A clustering member gets what it has subscribed to, whoever else joins. As in RocketMQ, it also gets the
    * messages of the group's newest subscription, so a wider filter applies from the start of its
    * rollout.
    */

@@ -33,6 +33,12 @@ class Member extends RawMember {
     return this.heartbeat([subscriptionOf(this.#reader.topic, filter, version)], more)
   }
 
+  broadcast(filter: Filter, version: number) {
+    const subscriptionDataSet = [subscriptionOf(this.#reader.topic, filter, version)]
+    const data = { groupName: this.#reader.group, messageModel: 'BROADCASTING', subscriptionDataSet }
+    return this.heartbeat([], { consumerDataSet: [data] })
+  }
+
   heartbeat(subscriptionDataSet: object[], more: object = {}) {
     const consumerDataSet = [{ groupName: this.#reader.group, subscriptionDataSet }]
     const data = { clientID: this.clientId, consumerDataSet, ...more }
@@ -44,8 +50,8 @@ class Member extends RawMember {
     return this.ask(RequestCode.UNREGISTER_CLIENT, fields)
   }
 
-  async pull(): Promise<string[] | string | undefined> {
-    const fields = { consumerGroup: this.#reader.group, sysFlag: 0, subVersion: 1 }
+  async pull(more: object = {}): Promise<string[] | string | undefined> {
+    const fields = { consumerGroup: this.#reader.group, sysFlag: 0, subVersion: 1, ...more }
     const request = pullFields(this.#reader.topic, fields)
     const { body, code, remark } = await this.ask(RequestCode.PULL_MESSAGE, request)
     return code === 0 ? [...messagesIn(body)].map((message) => message.body.toString()) : remark
@@ -70,6 +76,24 @@ test.each<[Filter, Filter, string[]]>([
   expect(await stays.pull()).toEqual(meanwhile)
   await canary.leave()
   expect(await stays.pull()).toEqual(['red', 'green'])
+})
+
+test.each<[Filter, Filter]>([
+  [sql('red'), sql('blue')],
+  [sql('red'), '*'],
+  ['red', sql('blue')],
+])('a broadcasting member with %j gets nothing of a newer %j', async (own, newer) => {
+  await using running = await PopBroker.start()
+  const reader = await colored(running)
+  await using early = new Member(running, reader, 'early')
+  await using late = new Member(running, reader, 'late')
+  await early.broadcast(own, 1)
+  await late.broadcast(newer, 2)
+  expect(await early.pull()).toEqual(['red'])
+
+  await using reconnected = new Member(running, reader, 'early')
+  expect(await reconnected.pull({ expressionType: 'SQL92' })).toContain('no heartbeat')
+  expect(await reconnected.pull({ expressionType: 'TAG' })).toEqual(COLORS)
 })
 
 test('neither a saved filter nor an invalid one replaces that of a member', async () => {
