@@ -13,7 +13,7 @@ export interface MemberBeat {
   readonly topics?: Readonly<Record<string, string>>
   readonly subVersion?: number
   readonly messageModel?: 'CLUSTERING' | 'BROADCASTING'
-  readonly consumeType?: 'CONSUME_ACTIVELY' | 'CONSUME_PASSIVELY'
+  readonly consumeType?: 'CONSUME_ACTIVELY' | 'CONSUME_PASSIVELY' | 'CONSUME_POP'
   readonly producers?: readonly string[]
 }
 

@@ -6,6 +6,7 @@ import { type MemberKind, MemberSubscriptions } from './member-subscriptions.ts'
 
 /** `messageModel` of a group in which every consumer gets every message (Java: MessageModel). */
 const BROADCASTING = 'BROADCASTING'
+const CONSUME_POP = 'CONSUME_POP'
 
 /** One consumer group with its connected members (Java: ConsumerGroupInfo). */
 export class ConsumerGroupInfo {
@@ -19,6 +20,7 @@ export class ConsumerGroupInfo {
   lastFull: { fingerprint: number; subscriptions: readonly SubscriptionData[] } | undefined
   readonly #members = new Map<Peer, ClientMember>()
   readonly #memberSubscriptions = new MemberSubscriptions()
+  readonly #poppers = new Set<Peer>()
   #clientIds: readonly string[] | undefined
 
   constructor(name: string) {
@@ -81,6 +83,11 @@ export class ConsumerGroupInfo {
     return this.#members.has(connection)
   }
 
+  /** Whether these members pop all queues of their topics, and so need no share of them. */
+  popsAll({ clientIds }: MemberKind): boolean {
+    return clientIds.keys().every((connection) => this.#poppers.has(connection))
+  }
+
   /** Whether the group consumes as this heartbeat says. */
   consumesAs({ consumeType, messageModel, consumeFromWhere }: ConsumerData): boolean {
     return (
@@ -95,6 +102,8 @@ export class ConsumerGroupInfo {
     this.consumeType = data.consumeType
     this.messageModel = data.messageModel
     this.consumeFromWhere = data.consumeFromWhere
+    if (data.consumeType === CONSUME_POP) this.#poppers.add(member.connection)
+    else this.#poppers.delete(member.connection)
     const before = this.#members.get(member.connection)
     if (before?.clientId !== member.clientId) this.#clientIds = undefined
     this.#members.set(member.connection, member)
@@ -119,6 +128,7 @@ export class ConsumerGroupInfo {
     this.#memberSubscriptions.delete(connection)
     this.#clientIds = undefined
     this.#members.delete(connection)
+    this.#poppers.delete(connection)
   }
 
   /** Members without a heartbeat since `beforeMs`. */

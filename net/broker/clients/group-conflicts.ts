@@ -127,7 +127,7 @@ export class GroupConflicts implements Capability {
 interface Differences {
   /** Both subscribe to it, with different filters. */
   ofFilters?: string
-  /** Only one of them subscribes to it. */
+  /** Only one of them subscribes to it, and gets only a share of its queues. */
   ofTopics?: string
 }
 
@@ -137,16 +137,19 @@ const NO_DIFFERENCES: Differences = {}
  * Retry topics do not count. Only consumers that pull subscribe to the group's own, and Java's add
  * that of POP once the broker has assigned them a queue (RebalanceImpl).
  */
-function differencesOf({ kinds }: ConsumerGroupInfo): Differences {
+function differencesOf(group: ConsumerGroupInfo): Differences {
+  const { kinds } = group
   const differences: Differences = {}
   if (kinds.length < 2) return differences
   const byTopic = kindsByTopic(kinds)
   const topics = [...byTopic.keys()].filter((topic) => !topic.startsWith(RETRY_PREFIX))
+  const sharing = new Set(kinds.filter((kind) => !group.popsAll(kind)))
   for (const topic of topics.sort()) {
     const subscribers = byTopic.get(topic)!
     const first = subscribers[0]!
     // Each member may have a topic of its own, and every heartbeat leads here.
-    for (const other of differences.ofTopics === undefined ? kinds : subscribers) {
+    const mayLack = differences.ofTopics === undefined && subscribers.some((one) => sharing.has(one))
+    for (const other of mayLack ? kinds : subscribers) {
       const key = other.filterKeys.get(topic)
       const field = key === undefined ? 'ofTopics' : 'ofFilters'
       if (key === first.filterKeys.get(topic) || differences[field] !== undefined) continue
