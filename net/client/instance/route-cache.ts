@@ -8,6 +8,8 @@ export interface TopicRoute {
   readonly readQueues: readonly MessageQueue[]
   /** Whether the topic does not exist yet. Each broker creates it with the first message. */
   readonly isTemplate: boolean
+  /** @internal Whether an administrator has listed its writable queues. */
+  readonly isListed: boolean
 }
 
 /** Address of a master or replica. */
@@ -260,7 +262,7 @@ function entryOf(
   const isTemplate = template !== undefined
   const writeQueues = writeQueuesOf(topic, data)
   const readQueues = isTemplate ? [] : readQueuesOf(topic, data)
-  return { data, template, text, writeQueues, readQueues, isTemplate }
+  return { data, template, text, writeQueues, readQueues, isTemplate, isListed: Boolean(data.orderTopicConf) }
 }
 
 function hasBroker({ brokerDatas }: TopicRouteData, name: string): boolean {

@@ -16,14 +16,15 @@ import type {
 import { type MessageQueue, queueKey } from '../message/message-queue.ts'
 import { unwrapQueue, wrapNamespace } from '../message/namespace.ts'
 import type { LatencyFaults } from './latency-fault.ts'
+import type { HomeKind } from './topic-homes.ts'
 
 /** The queue of an ordered send, or a function that picks it. Topics have their namespace. */
 export type QueueChoice = MessageQueue | QueuePicker
 
 export interface QueuePicker {
   (queues: readonly MessageQueue[]): MessageQueue
-  /** Whether it picks among the topic's homes, and not from its route. @default false */
-  readonly isHome?: boolean
+  /** The kind of homes among which it picks. @default it picks from the topic's route */
+  readonly homes?: HomeKind | undefined
   /** Whether it picks only for the first attempt of an unordered send. @default false */
   readonly isMovable?: boolean
 }
@@ -121,11 +122,13 @@ export function choiceOf(
   if (queue !== undefined) return chosenQueue(message, queue, namespace)
   let picked: MessageQueue | undefined
   const pick = selector && pickerOf(selector, message, namespace)
-  return (queues) => {
+  const pickOnce = (queues: readonly MessageQueue[]): MessageQueue => {
     if (picked !== undefined && isLost(picked, queues)) picked = undefined
     picked ??= pick?.(queues) ?? queueByHash(queues, shardingKey!)
     return picked
   }
+  pickOnce.homes = pick === undefined ? ('keys' as const) : undefined
+  return pickOnce
 }
 
 /** Chooses the home of a message group or lite topic. */
@@ -134,7 +137,7 @@ function homeChoice(group: string, isMovable = false): QueuePicker {
     const { broker, queueId } = homeOf(brokersOf(queues), javaHash(group))!
     return { topic: queues[0]!.topic, brokerName: broker.name, queueId }
   }
-  pick.isHome = true
+  pick.homes = 'groups' as const
   pick.isMovable = isMovable
   return pick
 }

@@ -6,6 +6,7 @@
  *     admit       room within the limits            producer
  *     prepare     compression, `plan.after`         topic (ordered sends)
  *     route       the queues of the topic           topic
+ *     place       the homes of the topic            topic (ordered sends)
  *     connect     the master of the chosen queue    topic and broker (ordered sends)
  *
  * A send that fails leaves its line, and those behind it continue. One whose queue no longer exists
@@ -38,7 +39,7 @@ import type { Outcome } from './producer-call.ts'
 import { isLost, type QueuePicker, RoundRobin } from './queue-choice.ts'
 import { Send, type SendOwner, type SendPlan } from './send.ts'
 import { SendAttempts, type SenderConfig } from './send-attempt.ts'
-import { TopicHomes } from './topic-homes.ts'
+import { type HomeKind, TopicHomes } from './topic-homes.ts'
 
 /** A compressor takes 256 KiB or more, and one of the four threads of Node's pool. */
 const COMPRESSIONS_MAX = 4
@@ -276,26 +277,45 @@ export class SendPipeline implements SendOwner {
     if (choice !== undefined && this.#holds.size > 0 && this.#holds.has(`${topic}/`)) {
       return this.#awaitNewRoute(send)
     }
-    const known = this.#knownQueues(send)
-    const key = isForHome(send) ? `${topic}#` : topic
-    if (this.#holds.size === 0 || !this.#holds.has(key)) {
-      if (known !== undefined) return this.#choose(send, known, leftMs)
-      if (typeof choice === 'object') return this.#connect(send, choice)
+    if (this.#holds.size === 0 || !this.#holds.has(topic)) {
+      const routed = this.#routedQueues(topic)
+      if (routed !== undefined) return this.#place(send, routed, leftMs)
+      if (typeof choice === 'object') return this.#place(send, [], leftMs)
     }
-    this.#hold(key, send, {
-      reach: async () => {
-        const routed = await this.queuesOf(topic)
-        return isForHome(send) ? this.#homes.find(topic, routed) : routed
-      },
+    this.#hold(topic, send, {
+      reach: () => this.queuesOf(topic),
       isTransient: isServerAway,
-      proceed: (next, queues) => this.#choose(next, queues),
+      proceed: (next, routed) => this.#place(next, routed),
     })
   }
 
-  #knownQueues(send: Send): readonly MessageQueue[] | undefined {
+  #place(send: Send, routed: readonly MessageQueue[], leftMs?: number): void {
     const { topic } = send.message
-    if (isForHome(send)) return this.#homes.known(topic)
+    const kind = homesOf(send)
+    const isBehind =
+      send.plan.choice !== undefined && this.#holds.size > 0 && this.#holds.has(`${topic}#`)
+    if (!isBehind && (kind === undefined || this.#homes.areKnown(topic, kind, routed))) {
+      return this.#choose(send, this.#queuesFor(send, routed), leftMs)
+    }
+    this.#hold(`${topic}#`, send, {
+      reach: () => this.#homes.find(topic),
+      isTransient: () => false,
+      proceed: (next) => this.#choose(next, this.#knownQueues(next) ?? this.#queuesFor(next, routed)),
+    })
+  }
+
+  #routedQueues(topic: string): readonly MessageQueue[] | undefined {
     return this.#instance.routes.knownWriteRoute(topic)?.writeQueues
+  }
+
+  #knownQueues(send: Send): readonly MessageQueue[] | undefined {
+    const routed = this.#routedQueues(send.message.topic)
+    return routed && this.#queuesFor(send, routed)
+  }
+
+  #queuesFor(send: Send, routed: readonly MessageQueue[]): readonly MessageQueue[] {
+    const kind = homesOf(send)
+    return kind === undefined ? routed : this.#homes.of(send.message.topic, kind, routed)
   }
 
   #awaitNewRoute(send: Send): void {
@@ -328,7 +348,7 @@ export class SendPipeline implements SendOwner {
     for (let count = 1; !isReady() && performance.now() < untilMs; count += 1) {
       // A name server may hear of the change after the broker's first rejection.
       if (count > 1) await new Promise((end) => this.attempts.pause(retryPauseMs(count - 1), end))
-      const homes = isForHome(first) ? [this.#homes.renew(topic)] : []
+      const homes = homesOf(first) ? [this.#homes.renew(topic)] : []
       const renewed = Promise.allSettled([this.#instance.routes.refresh(topic), ...homes])
       await within(untilMs - performance.now(), renewed)
     }
@@ -344,7 +364,7 @@ export class SendPipeline implements SendOwner {
 
   /** Begins at `home`, or at a substitute if its broker is absent or has failed recently. */
   #tryHomeFirst(send: Send, home: MessageQueue, choice: QueuePicker): void {
-    const known = this.#instance.routes.knownWriteRoute(home.topic)?.writeQueues ?? []
+    const known = this.#routedQueues(home.topic) ?? []
     const routed = known.length > 0 ? known : [home]
     const nowMs = performance.now()
     const usable = routed.filter((one) => (this.#avoidedUntilMs.get(one.brokerName) ?? 0) <= nowMs)
@@ -471,14 +491,14 @@ export class SendPipeline implements SendOwner {
     const missed = this.#missed.get(send)
     if (send.queue === undefined || missed !== undefined) send.reject(missed ?? error)
     else {
-      const shown = isForHome(send) ? withWayOut(error, send.queue) : error
+      const shown = homesOf(send) ? withWayOut(error, send.queue) : error
       this.attempts.failUnsent(send.queue, send.message, send, shown)
     }
   }
 }
 
-function isForHome({ plan: { choice } }: Send): boolean {
-  return typeof choice === 'function' && choice.isHome === true
+function homesOf({ plan: { choice } }: Send): HomeKind | undefined {
+  return typeof choice === 'function' ? choice.homes : undefined
 }
 
 function withWayOut(error: Error, { brokerName }: MessageQueue): Error {

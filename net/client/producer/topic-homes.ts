@@ -1,6 +1,6 @@
 /**
- * The queues over which message groups and lite topics are placed. Unlike a route, they include
- * those of brokers that are down, which only brokers know.
+ * The queues over which sharding keys, message groups and lite topics are placed. Unlike a route,
+ * they include those of brokers that are down, which only brokers know.
  */
 import { describeError } from '../../../engine/base/errors.ts'
 import { performance } from '../../../engine/base/real-timers.ts'
@@ -17,11 +17,19 @@ import type { ClientInstance } from '../instance/client-instance.ts'
 import { refusal } from '../instance/remote-failure.ts'
 import { queuesOf } from '../instance/topic-queues.ts'
 import { ClientError } from '../message/client-error.ts'
-import type { MessageQueue } from '../message/message-queue.ts'
+import { compareText, type MessageQueue } from '../message/message-queue.ts'
+
+/**
+ * `groups`, which include lite topics, are placed over the brokers' layout. `keys` are placed over
+ * the route, as in Java's client, with the brokers of the layout that it lacks.
+ */
+export type HomeKind = 'groups' | 'keys'
 
 /** Homes are renewed in the background after this time. Sends wait for those of twice the age. */
 const VALID_MS = 2000
-/** They go on with the old ones if brokers take longer, as while another server hangs. */
+/** The same for keys while the route has all brokers. */
+const SPARE_MS = 30_000
+/** Sends go on with the old ones if brokers take longer, as while another server hangs. */
 const WAIT_MS = 100
 /** Brokers that cannot tell any, such as RocketMQ's, are asked again after this time. */
 const UNTOLD_MS = 30_000
@@ -32,8 +40,12 @@ const ASKED_COUNT = 3
 interface Known {
   /** Undefined if no broker has told any. The route counts then. */
   queues?: readonly MessageQueue[] | undefined
-  /** By `performance.now()`. */
-  validUntilMs: number
+  /** By `performance.now()`. Undefined until the first request has ended. */
+  validUntilMs?: number
+  /** The queues for keys, and what they were made of. */
+  keyed?: Record<'queues' | 'routed' | 'told', readonly MessageQueue[]>
+  /** The route as of the last {@link TopicHomes.find}. */
+  routed?: readonly MessageQueue[] | undefined
   renewal?: Promise<void> | undefined
 }
 
@@ -46,28 +58,43 @@ export class TopicHomes {
     this.#instance = instance
   }
 
-  /** Undefined when a send has to wait for {@link find}. */
-  known(topic: string): readonly MessageQueue[] | undefined {
-    const routed = this.#instance.routes.knownWriteRoute(topic)?.writeQueues
+  /** Whether a send can go on without {@link find}. @param routed the queues of the topic's route */
+  areKnown(topic: string, kind: HomeKind, routed: readonly MessageQueue[]): boolean {
     const known = this.#known.get(topic)
-    if (routed === undefined || known === undefined) return undefined
-    const overdueMs = performance.now() - known.validUntilMs
+    if (known?.validUntilMs === undefined) return false
+    // A broker that has left the route may be down, or have lost the topic.
+    if (kind === 'keys' && known.routed !== routed) return false
+    const spareMs = kind === 'keys' && this.of(topic, kind, routed) === routed ? SPARE_MS : 0
+    const overdueMs = performance.now() - known.validUntilMs - spareMs
     if (overdueMs > 0) void this.renew(topic)
-    return overdueMs < VALID_MS ? (known.queues ?? routed) : undefined
+    return overdueMs < VALID_MS + spareMs
   }
 
-  /** @param routed the queues of the topic's route */
-  async find(topic: string, routed: readonly MessageQueue[]): Promise<readonly MessageQueue[]> {
+  /** As far as they are known. The list stays until they change. */
+  of(topic: string, kind: HomeKind, routed: readonly MessageQueue[]): readonly MessageQueue[] {
+    const known = this.#known.get(topic)
+    const told = known?.queues
+    if (known === undefined || told === undefined) return routed
+    if (kind === 'groups') return told
+    if (known.keyed?.routed !== routed || known.keyed.told !== told) {
+      const isListed = this.#instance.routes.knownWriteRoute(topic)?.isListed === true
+      known.keyed = { routed, told, queues: isListed ? routed : withAbsent(routed, told) }
+    }
+    return known.keyed.queues
+  }
+
+  /** Never rejects. */
+  async find(topic: string): Promise<void> {
     const renewal = this.renew(topic)
     const known = this.#known.get(topic)!
-    await (known.validUntilMs > 0 ? within(WAIT_MS, Promise.allSettled([renewal])) : renewal)
-    known.validUntilMs = Math.max(known.validUntilMs, performance.now())
-    return known.queues ?? routed
+    await (known.validUntilMs === undefined ? renewal : within(WAIT_MS, renewal))
+    known.validUntilMs = Math.max(known.validUntilMs!, performance.now())
+    known.routed = this.#instance.routes.knownWriteRoute(topic)?.writeQueues
   }
 
   /** Never rejects. */
   renew(topic: string): Promise<void> {
-    const known = this.#known.get(topic) ?? { validUntilMs: 0 }
+    const known = this.#known.get(topic) ?? {}
     this.#known.set(topic, known)
     known.renewal ??= this.#renew(topic, known).finally(() => (known.renewal = undefined))
     return known.renewal
@@ -104,6 +131,17 @@ export class TopicHomes {
     const { brokers } = decodeBody(GroupHomes, response.body)
     return brokers.flatMap(({ name, writeQueueCount }) => queuesOf(topic, name, writeQueueCount))
   }
+}
+
+/** Returns `routed` itself if it has all brokers. */
+function withAbsent(
+  routed: readonly MessageQueue[],
+  told: readonly MessageQueue[],
+): readonly MessageQueue[] {
+  const names = new Set(routed.map(({ brokerName }) => brokerName))
+  const absent = told.filter(({ brokerName }) => !names.has(brokerName))
+  if (absent.length === 0) return routed
+  return [...routed, ...absent].sort((left, right) => compareText(left.brokerName, right.brokerName))
 }
 
 function isUnsupported(error: unknown): boolean {

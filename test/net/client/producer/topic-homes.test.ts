@@ -24,14 +24,37 @@ test('only the first send waits for slow brokers', async () => {
     await new Promise((resolve) => setTimeout(resolve, tookMs))
     return { code: 0, body: homesOnA(++writeQueueCount) }
   }
-  const routes = { brokersOf: () => [{ brokerId: 0, address: '127.0.0.1:1' }] }
+  const routes = { brokersOf: () => [{ brokerId: 0, address: '127.0.0.1:1' }], knownWriteRoute: () => undefined }
   const homes = new TopicHomes({ routes, askServer } as unknown as ClientInstance)
+  const find = () => homes.find('T').then(() => homes.of('T', 'groups', []))
 
-  expect(await homes.find('T', [])).toHaveLength(1)
-  expect(await homes.find('T', [])).toHaveLength(1)
+  expect(await find()).toHaveLength(1)
+  expect(await find()).toHaveLength(1)
   await homes.renew('T')
   tookMs = 0
-  expect(await homes.find('T', [])).toHaveLength(3)
+  expect(await find()).toHaveLength(3)
+})
+
+test('a send that names its queue stays behind one that waits for the homes', async () => {
+  const a = place.cluster.brokers[0]!
+  const told = Promise.withResolvers<void>()
+  a.on(RequestCode.SEND_MESSAGE_V2, (request) => storedAnswer(request))
+  a.on(RequestCode.GET_GROUP_HOMES, async (request) => {
+    await told.promise
+    return createResponse(request, 0, { body: homesOnA(1) })
+  })
+  place.cluster.setTopic('T', [{ broker: a, count: 1 }])
+  const producer = await place.start()
+  const { queue } = await producer.send({ topic: 'T', body: 'unordered' })
+  const sent = Promise.all([
+    producer.send({ topic: 'T', body: 'by key' }, { shardingKey: 'k' }),
+    producer.send({ topic: 'T', body: 'by queue' }, { queue }),
+  ])
+  await until(() => a.requestsOf(RequestCode.GET_GROUP_HOMES).length > 0)
+  told.resolve()
+  await sent
+  const bodies = a.requestsOf(RequestCode.SEND_MESSAGE_V2).map(({ body }) => String(body))
+  expect(bodies).toEqual(['unordered', 'by key', 'by queue'])
 })
 
 test('a close does not wait for a hanging broker that was only asked', async () => {
