@@ -356,6 +356,7 @@ export class BrokerInstance extends Lifecycle implements Instance {
       shardSet: shards && (() => ({ shards, disputedTopics: parts.disputedTopics })),
       logger: this.#logger,
       onMaster: (addresses) => parts.noteMaster(addresses),
+      onForgotten: () => parts.grpc.layouts.onForgotten(),
     })
     this.#registration = this.attach(registration)
     this.#startPeriodics(parts)

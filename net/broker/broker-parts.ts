@@ -165,6 +165,7 @@ export class BrokerParts implements Closable {
     this.health = new BrokerHealth({
       ...context,
       isLeading: () => this.master !== undefined,
+      awaitedBrokers: () => this.grpc.layouts.awaitedNames(),
       otherChecks: () => [context.registrationCheck(), ...this.#all.healthChecks()],
     })
     this.grpc = new GrpcEndpoint({

@@ -83,7 +83,10 @@ export const registerBroker: NameServerHandler = (context, request, connection) 
   const kept = request.extFields.get(SEEN_BROKERS)
   seen.note(brokerName, table.group(brokerName)?.size ?? 0)
   seen.noteCluster(brokerName, registration.clusterName)
-  if (table.group(brokerName)?.hasMaster === true) context.masterLeftMs.delete(brokerName)
+  if (table.group(brokerName)?.hasMaster === true) {
+    context.masterLeftMs.delete(brokerName)
+    context.forgottenMasters.delete(brokerName)
+  }
   if (kept !== undefined) {
     const list = SeenBrokers.parse(kept)
     seen.adoptRemovals(list, (name) => table.group(name)?.size ?? 0)

@@ -72,10 +72,10 @@ export function incompleteGroups(context: NameServerContext): string {
 }
 
 /** The JSON of {@link Departures}. */
-export function departures({ masterLeftMs, seen }: NameServerContext): string {
+export function departures({ forgottenMasters, masterLeftMs, seen }: NameServerContext): string {
   const nowMs = performance.now()
   const absentMs = new Map([...masterLeftMs].map(([name, ms]) => [name, Math.floor(nowMs - ms)]))
-  return encodeBody(Departures, { absentMs, forgotten: seen.forgotten }).toString()
+  return encodeBody(Departures, { absentMs, forgotten: [...seen.forgotten, ...forgottenMasters] }).toString()
 }
 
 /** FORGET_MISSING_BROKERS: those of one name were removed on purpose. */
@@ -83,8 +83,10 @@ export const forgetMissingBrokers: NameServerHandler = async (context, request) 
   const { seen, seenKeepers, table } = context
   const { brokerName } = decodeHeader(ForgetMissingBrokersRequestHeader, request.extFields)
   const isKnown = seen.groups.some((group) => group.brokerName === brokerName)
-  seen.forget(brokerName, table.group(brokerName)?.size ?? 0, systemClock())
-  if (table.group(brokerName) === undefined) context.masterLeftMs.delete(brokerName)
+  const group = table.group(brokerName)
+  seen.forget(brokerName, group?.size ?? 0, systemClock())
+  if (group === undefined) context.masterLeftMs.delete(brokerName)
+  else if (!group.hasMaster) context.forgottenMasters.add(brokerName)
   const { text } = seen
   const tell = () =>
     createRequest(RequestCode.FORGET_MISSING_BROKERS, {

@@ -21,6 +21,8 @@ export interface NameServerContext {
   readonly seenKeepers: Set<Connection>
   /** When each broker of `seen` lost its master, by `performance.now()`, until it has one again. */
   readonly masterLeftMs: Map<string, number>
+  /** The groups that were forgotten with only slaves left, until they have a master again. */
+  readonly forgottenMasters: Set<string>
   /** Names of the listeners, by their ports. */
   readonly listenerNames: ReadonlyMap<number, string>
   readonly kvConfigs: KvConfigs

@@ -97,6 +97,7 @@ export class NameServer extends Lifecycle {
       seen: new SeenBrokers(),
       seenKeepers: new Set(),
       masterLeftMs: new Map(),
+      forgottenMasters: new Set(),
       listenerNames: this.#listenerNames,
       kvConfigs,
       controller: etcd && this.#controllerFor(config, etcd),

@@ -50,7 +50,7 @@ export function homeOf<Broker extends WritableBroker>(
 /** For the error of a send whose home is down. */
 export function wayOut(brokerName: string): string {
   return (
-    `message groups and lite topics stay on broker ${brokerName} for grpcAbsentBrokerMs: start ` +
+    `ordered messages stay on broker ${brokerName} for grpcAbsentBrokerMs: start ` +
     `it, or if it was removed for good, run agena health --forget ${brokerName}`
   )
 }

@@ -47,6 +47,8 @@ export const Health = object({
   checks: HealthChecks,
   /** The brokers that this server knows to belong to the cluster. */
   expected: list(ExpectedGroup),
+  /** Of a broker: the members of its topics' layouts that have no master. */
+  awaitedBrokers: list(text),
   /** Of a shard: the ports of all shards of its command. */
   shardPorts: list(int32),
   /** Of a name server: the brokers to which its routes allow no sends. */
@@ -60,6 +62,7 @@ export type Health = ShapeOf<typeof Health>
 export const NO_DETAILS = {
   brokerName: '',
   expected: [],
+  awaitedBrokers: [],
   shardPorts: [],
   readOnlyBrokers: [],
   hasOwnBrokers: false,

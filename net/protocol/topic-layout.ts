@@ -87,7 +87,7 @@ export const DEPARTURES = 'departures'
 export const Departures = object({
   /** For how long each broker has had no master, if this name server saw that one leave. */
   absentMs: textMap(int64),
-  /** Removed by an operator, and not registered since. */
+  /** Removed by an operator, and without a master since. */
   forgotten: list(text),
 })
 export type Departures = ShapeOf<typeof Departures>

@@ -41,6 +41,7 @@ export interface HealthParts {
   readonly isLeading: () => boolean
   /** The checks of registration and capabilities. */
   readonly otherChecks: () => readonly HealthCheck[]
+  readonly awaitedBrokers: () => string[]
   /** All shards, if this broker is one of them. */
   readonly shardPlaces?: readonly ShardPlace[] | undefined
 }
@@ -97,6 +98,7 @@ export class BrokerHealth implements Capability {
       version: AGENA_VERSION,
       checks: [ofStore, disk, ...others],
       expected: [config, ...shardPlaces].map(({ brokerName }) => ({ brokerName, count })),
+      awaitedBrokers: this.#parts.awaitedBrokers(),
       shardPorts: shardPlaces.map(({ listenPort }) => listenPort).filter((port) => port > 0),
     })
     return createResponse(request, ResponseCode.SUCCESS, { body })

@@ -11,10 +11,9 @@ import { statusOf } from './failures.ts'
 import type { GatewayParts } from './gateway-parts.ts'
 import { GrpcCaller } from './grpc-caller.ts'
 import { announce, checkMember, join, subscribeLite } from './grpc-members.ts'
-import { GrpcNamespaces } from './grpc-namespaces.ts'
 import { recall } from './grpc-recalls.ts'
 import { GrpcReceives } from './grpc-receives.ts'
-import { GrpcRoutes, type OwnPort } from './grpc-routes.ts'
+import type { GrpcRoutes, OwnPort } from './grpc-routes.ts'
 import { GrpcSends } from './grpc-sends.ts'
 import { endTransaction } from './grpc-transactions.ts'
 import { Placements } from './placements.ts'
@@ -31,9 +30,9 @@ export class Gateway {
   readonly #parts: GatewayParts
   readonly #peers = new Set<GrpcPeer>()
 
-  constructor(parts: GatewayParts, own: OwnPort) {
+  constructor(parts: GatewayParts, own: OwnPort, routes: GrpcRoutes) {
     this.relay = own.replicas && new Relay(parts, own.replicas, own.tickets)
-    this.routes = new GrpcRoutes(parts, own, new GrpcNamespaces(parts))
+    this.routes = routes
     const operations = operationsOf(parts, own, this, this.#peers)
     this.#parts = parts
     this.service = new MessagingService(operations, settingsOf(parts), parts.logger)

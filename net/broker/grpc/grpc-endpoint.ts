@@ -1,4 +1,4 @@
-/** The gRPC port of a broker. The service is loaded for the first client, or the first layout. */
+/** The gRPC port of a broker. The service is loaded for the first client. */
 import { once } from 'node:events'
 import { type AddressInfo, createServer, type Socket } from 'node:net'
 import { describeError } from '../../../engine/base/errors.ts'
@@ -27,7 +27,7 @@ import type { Gateway } from './gateway.ts'
 import type { GatewayParts } from './gateway-parts.ts'
 import { GrpcCluster } from './grpc-cluster.ts'
 import { GrpcReplicas } from './grpc-replicas.ts'
-import type { Layout } from './grpc-routes.ts'
+import type { GrpcRoutes, Layout } from './grpc-routes.ts'
 import { LayoutReviews } from './layout-reviews.ts'
 import { kindOf } from './message-types.ts'
 import { SourceAddressWarning } from './source-addresses.ts'
@@ -53,7 +53,8 @@ export class GrpcEndpoint implements Capability {
   )
   #loading: Promise<Gateway> | undefined
   #gateway: Gateway | undefined
-  /** Also without a port, lite topics need layouts. */
+  #topicRoutes: Promise<GrpcRoutes> | undefined
+  /** From its start to its stop. Lite topics and sharding keys need them also without a port. */
   #hasLayouts = false
 
   constructor(parts: GatewayParts) {
@@ -84,13 +85,12 @@ export class GrpcEndpoint implements Capability {
   /** Takes a free port if its own is taken: other brokers can still lead clients there. */
   async listen(): Promise<void> {
     const { config, logger } = this.#parts
-    this.#hasLayouts = config.enableLmq
+    this.#hasLayouts = true
     if (!config.grpcServerEnable) return
     const isListening = (await this.#listenOn(config.grpcServerPort)) || (await this.#listenOn(0))
     if (!isListening) return
     this.#server.on('error', (error) => logger.error(`cannot accept gRPC: ${error.message}`))
     this.port = (this.#server.address() as AddressInfo).port
-    this.#hasLayouts = true
     logger.info(`gRPC clients connect to ${formatAddress(config.listenHost, this.port)}`)
   }
 
@@ -166,21 +166,28 @@ export class GrpcEndpoint implements Capability {
 
   async #load(): Promise<Gateway> {
     const { Gateway: LoadedGateway } = await import('./gateway.ts')
-    this.#gateway = new LoadedGateway(this.#parts, this)
+    this.#gateway = new LoadedGateway(this.#parts, this, await this.#loadRoutes())
     return this.#gateway
   }
 
+  /** Layouts need them too, and a first ordered send should not wait for the whole service. */
+  #loadRoutes(): Promise<GrpcRoutes> {
+    this.#topicRoutes ??= import('./grpc-routes.ts').then(
+      (loaded) => new loaded.GrpcRoutes(this.#parts, this),
+    )
+    return this.#topicRoutes
+  }
+
   /** Undefined while the broker starts or stops. */
-  async #lookUp(topic: string): Promise<Layout | undefined> {
+  async #lookUp(topic: string, hasKeys = false): Promise<Layout | undefined> {
     if (!this.#hasLayouts) return undefined
-    this.#loading ??= this.#load()
-    const { routes } = await this.#loading
-    return this.#hasLayouts ? routes.layoutOf(topic) : undefined
+    const routes = await this.#loadRoutes()
+    return this.#hasLayouts ? routes.layoutOf(topic, hasKeys) : undefined
   }
 
   async #tellHomes(request: RemotingCommand): Promise<RemotingCommand> {
     const { topic } = decodeHeader(GetGroupHomesRequestHeader, request.extFields)
-    const layout = await this.#lookUp(topic)
+    const layout = await this.#lookUp(topic, true)
     if (layout === undefined) {
       const remark = 'the broker keeps no layouts at present'
       return createResponse(request, ResponseCode.SERVICE_NOT_AVAILABLE, { remark })

@@ -26,7 +26,7 @@ import { GROUP_ROUTING } from '../topics/topic-attributes.ts'
 import { checkGroup, checkTopic, topicNotFound } from './failures.ts'
 import { type GatewayParts, isLiteGroup } from './gateway-parts.ts'
 import type { GrpcCaller } from './grpc-caller.ts'
-import type { GrpcNamespaces } from './grpc-namespaces.ts'
+import { GrpcNamespaces } from './grpc-namespaces.ts'
 import type { GrpcReplicas } from './grpc-replicas.ts'
 import type { LayoutReviews } from './layout-reviews.ts'
 import {
@@ -94,10 +94,10 @@ export class GrpcRoutes {
   readonly #places = new Map<string, Place & Port>()
   readonly #warnedTopics = new Set<string>()
 
-  constructor(parts: GatewayParts, own: OwnPort, namespaces: GrpcNamespaces) {
+  constructor(parts: GatewayParts, own: OwnPort) {
     this.#parts = parts
     this.#own = own
-    this.namespaces = namespaces
+    this.namespaces = new GrpcNamespaces(parts)
     this.#queues = new TopicQueues(parts)
     this.#allQueues = new TopicQueues(parts, { hasDownShards: true })
     this.#log = new LimitedLogger(parts.logger)
@@ -145,8 +145,10 @@ export class GrpcRoutes {
     }
   }
 
-  async layoutOf(topic: string): Promise<Layout> {
-    const existing = await this.#placedBrokers(topic, kindOf(this.#parts.topics.find(topic)))
+  /** @param hasKeys whether a producer asks for sharding keys, which a topic of any type may have */
+  async layoutOf(topic: string, hasKeys = false): Promise<Layout> {
+    const isOrdered = hasKeys || hasGroups(kindOf(this.#parts.topics.find(topic)))
+    const existing = await this.#placedBrokers(topic, isOrdered)
     const allBrokers = existing?.filter(({ isActing }) => !isActing) ?? (await this.#creators())
     const actingSlaves = existing?.filter(({ isActing, lacksGrpc }) => isActing && !lacksGrpc) ?? []
     allBrokers.sort((left, right) => (left.name < right.name ? -1 : 1))
@@ -172,9 +174,9 @@ export class GrpcRoutes {
     )
   }
 
-  /** If the topic may have message groups, brokers that are down keep their place. */
-  async #placedBrokers(topic: string, own: TopicKind): Promise<TopicBroker[] | undefined> {
-    if (!hasGroups(own)) return (await this.#brokersOf(topic))?.map(({ queues }) => queues)
+  /** For ordered messages, brokers that are down keep their place. */
+  async #placedBrokers(topic: string, isOrdered: boolean): Promise<TopicBroker[] | undefined> {
+    if (!isOrdered) return (await this.#brokersOf(topic))?.map(({ queues }) => queues)
     const [found, listed] = await Promise.all([
       this.#brokersOf(topic),
       this.#allQueues.route(topic, TIMEOUT_MS),
@@ -227,7 +229,7 @@ export class GrpcRoutes {
       const isKnown =
         known.some((one) => one.name === name) || (name === config.brokerName && isLeading())
       if (address === undefined || isKnown || this.#places.get(address)?.port === 0) return []
-      if (layouts.hasLeft(name) || layouts.of(topic).leftMs.has(name)) return []
+      if (layouts.isGone(topic, name)) return []
       // Its own port serves gRPC too.
       const { host, port } = parseAddress(address)
       return { ...NO_PORT, name, host, port, ...countsOf(data), isAbsent: true }
@@ -237,7 +239,7 @@ export class GrpcRoutes {
   /** As for remoting clients, a new topic has the route of the brokers that would create it. */
   async #creators(): Promise<TopicBroker[]> {
     if (!this.#parts.config.autoCreateTopicEnable) return []
-    const placed = (await this.#placedBrokers(AUTO_CREATE_TOPIC, UNKNOWN_KIND)) ?? []
+    const placed = (await this.#placedBrokers(AUTO_CREATE_TOPIC, true)) ?? []
     const brokers = placed.filter(({ isActing, lacksGrpc }) => !isActing && !lacksGrpc)
     // Separate brokers create it one by one, and each would move its message groups.
     const routesGroups = brokers.every((one) => this.#isShard(one))
@@ -289,7 +291,8 @@ export class GrpcRoutes {
     if (told === undefined) return []
     const { isOff = false, isSlave = false, knows = [], ...port } = told
     const isElected = port.replicas.length > 0
-    if (!hasMaster && !isElected) return []
+    const mayReturn = () => isElected && !this.#own.layouts.isGone(topic, data.brokerName)
+    if (!hasMaster && !mayReturn()) return []
     const place = { name: data.brokerName, host: parseAddress(address).host, ...port }
     const queues = { ...place, ...countsOf(data), isAbsent: false, lacksGrpc: told.port === 0 }
     const isActing = isSlave && !isElected
@@ -323,12 +326,12 @@ export class GrpcRoutes {
       const response = await this.#parts.client.invoke(address, request, TIMEOUT_MS)
       const port =
         response.code === ResponseCode.SUCCESS ? this.#read(asked.topic, response) : NO_PORT
-      if (port.port === 0)
+      if (port.port === 0 && this.#parts.config.grpcServerEnable)
         this.#log.warn(address, `${address} has no gRPC port: routes leave it out`)
       this.#places.set(address, { ...port, host: parseAddress(address).host })
       return port
     } catch (error) {
-      this.#log.warn(address, `no gRPC port of ${address}: ${describeError(error)}`)
+      this.#log.warn(address, `${address} has not told its ports and layout: ${describeError(error)}`)
       // The next route asks again.
       if (last === undefined) this.#ports.get(asked.topic)?.delete(address)
       return last
@@ -339,8 +342,7 @@ export class GrpcRoutes {
   #read(topic: string, { body, extFields }: RemotingCommand): Port {
     const { report, ...told } = decodeHeader(GetGrpcPortResponseHeader, extFields)
     const known = report === undefined ? undefined : decodeBody(LayoutReport, Buffer.from(report))
-    const isWanted = hasGroups(kindOf(this.#parts.topics.find(topic)))
-    if (known !== undefined && isWanted) this.#own.layouts.hear(topic, known)
+    if (known !== undefined) this.#own.layouts.hear(topic, known)
     const replicas = body.length > 0 ? decodeBody(GrpcReplicaList, body).replicas : []
     return {
       ...told,

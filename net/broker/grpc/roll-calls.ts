@@ -30,7 +30,7 @@ export class RollCalls {
   readonly #onCall: () => void
   readonly #log: LimitedLogger
   #first: Promise<void> | undefined
-  #isCalling = false
+  #callCount = 0
 
   constructor(parts: GatewayParts, onCall: () => void) {
     this.#parts = parts
@@ -40,21 +40,21 @@ export class RollCalls {
 
   /** Resolves after the first call, also if nobody has responded. */
   begin(): Promise<void> {
-    this.#first ??= this.#call()
+    this.#first ??= this.call()
     return this.#first
   }
 
   everySecond(): void {
-    if (this.#first !== undefined && !this.#isCalling) void this.#call()
+    if (this.#first !== undefined && this.#callCount === 0) void this.call()
   }
 
-  async #call(): Promise<void> {
+  async call(): Promise<void> {
     const { config, nameServers } = this.#parts
     const isAlone = nameServers.addresses.length + config.namesrvAddresses.length === 0
-    this.#isCalling = true
+    this.#callCount += 1
     const asked = nameServers.addresses.map((address) => this.#ask(address))
     const rolls = isAlone ? [NOBODY] : (await Promise.all(asked)).flat()
-    this.#isCalling = false
+    this.#callCount -= 1
     this.absences.note(rolls, performance.now(), config.grpcAbsentBrokerMs)
     const { masters } = this.absences
     this.missing = rolls.flatMap(({ missing }) => missing).filter((name) => !masters.has(name))

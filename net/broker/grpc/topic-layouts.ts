@@ -1,5 +1,5 @@
 /**
- * The other brokers of each topic with message groups, in `agena/topic-layouts.json`. Name servers
+ * The other brokers of each topic with ordered messages, in `agena/topic-layouts.json`. Name servers
  * list only the brokers that run. This table applies the rules of `group-homes.ts`.
  */
 import { join } from 'node:path'
@@ -14,6 +14,7 @@ import {
   NO_LAYOUT,
   revised,
   type Sighting,
+  wayOut,
 } from '../../protocol/group-homes.ts'
 import { GetGrpcPortRequestHeader, GetGrpcPortResponseHeader } from '../../protocol/grpc-port.ts'
 import { decodeHeader, encodeHeaderFields } from '../../protocol/header-table.ts'
@@ -70,7 +71,7 @@ export class TopicLayouts extends SavedMap<TopicLayout> implements ReplicatedTab
     this.#parts = parts
     this.rollCalls = new RollCalls(parts, () => this.#removeLeavers())
     for (const [topic, { brokers }] of this.byKey) {
-      if (hasGroupsHere(parts, topic)) this.#watch(brokers)
+      if (parts.topics.find(topic) !== undefined) this.#watch(brokers)
       else this.setEntry(topic, undefined)
     }
     for (const { name } of parts.topics.values()) {
@@ -127,10 +128,31 @@ export class TopicLayouts extends SavedMap<TopicLayout> implements ReplicatedTab
     return !isShard && this.rollCalls.absences.hasLeft(name)
   }
 
+  /** Whether a broker without a master has lost its place, although name servers may list it. */
+  isGone(topic: string, name: string): boolean {
+    return this.hasLeft(name) || this.of(topic).leftMs.has(name)
+  }
+
+  /** The members for which sends wait, since they have no master. Shards report each other. */
+  awaitedNames(): string[] {
+    const { masters } = this.rollCalls.absences
+    const members = this.byKey.values().flatMap(({ brokers }) => brokers.values())
+    const awaited = members.filter(({ isShard, queues }) => !isShard && queues.writeQueueCount > 0)
+    const names = new Set(awaited.map(({ queues }) => queues.name))
+    return [...names].filter((name) => !masters.has(name))
+  }
+
+  /** Saves the departure of a forgotten broker, which a name server loses at its restart. */
+  async onForgotten(): Promise<void> {
+    if (this.#names.size === 0) return
+    await this.rollCalls.call()
+    if (!this.#isClosed) await this.save()
+  }
+
   onTopicChange(topic: string): void {
     if (!routesGroupsHere(this.#parts, topic)) this.#inherited.delete(topic)
     else if (!this.#parts.isLeading()) this.#inherited.add(topic)
-    if (!hasGroupsHere(this.#parts, topic)) this.#set(topic, NO_LAYOUT)
+    if (this.#parts.topics.find(topic) === undefined) this.#set(topic, NO_LAYOUT)
   }
 
   everySecond(): void {
@@ -185,7 +207,10 @@ export class TopicLayouts extends SavedMap<TopicLayout> implements ReplicatedTab
   async #ask(topic: string, member: Member): Promise<'running' | 'absent' | 'left'> {
     const { name } = member.queues
     if (this.hasLeft(name)) return 'left'
-    if (!this.#isOfCluster(member)) return 'absent'
+    if (!this.#isOfCluster(member)) {
+      this.#warnOnce(name, `no name server knows broker ${name} of topic ${topic}: ${wayOut(name)}`)
+      return 'absent'
+    }
     const { masters } = this.rollCalls.absences
     const address = masters.get(name) ?? member.address
     const isListed = member.isShard || masters.has(name)
@@ -227,21 +252,25 @@ export class TopicLayouts extends SavedMap<TopicLayout> implements ReplicatedTab
       const why = this.rollCalls.absences.isForgotten(name) ? 'forgotten' : 'grpcAbsentBrokerMs'
       this.#parts.logger.warn(
         `broker ${name} leaves the layouts of ${topics.length} topics (${why}): ` +
-          'their message groups move to other brokers',
+          'their ordered messages move to other brokers',
       )
     }
   }
 
   #warnOfStrangers(topic: string): void {
     for (const name of this.rollCalls.missing) {
-      const isKnown = this.#isOwn(name) || this.of(topic).brokers.has(name)
-      if (isKnown || this.#warnedNames.has(name)) continue
-      this.#warnedNames.add(name)
-      this.#parts.logger.warn(
+      if (this.#isOwn(name) || this.of(topic).brokers.has(name)) continue
+      this.#warnOnce(
+        name,
         `broker ${name} is absent, and no running broker knows whether it has topics such as ` +
           `${topic}: their message groups use the running brokers, and may move at its return`,
       )
     }
+  }
+
+  #warnOnce(name: string, text: string): void {
+    if (!this.#warnedNames.has(name)) this.#parts.logger.warn(text)
+    this.#warnedNames.add(name)
   }
 
   #revise(topic: string, sightings: readonly Sighting[], hasLeft: Findings['hasLeft']): void {

@@ -31,6 +31,8 @@ export interface RegistrationParts extends RegistrationSource {
   readonly logger: Logger
   /** Called with the addresses of the master, if a name server knows one. @default ignored */
   readonly onMaster?: (addresses: MasterAddresses) => void
+  /** Called when an operator has forgotten a broker. The name server waits for it. @default ignored */
+  readonly onForgotten?: () => Promise<void>
 }
 
 /**
@@ -39,6 +41,7 @@ export interface RegistrationParts extends RegistrationSource {
  */
 export class Registration extends Lifecycle {
   readonly #parts: NameServerLinkParts
+  readonly #onForgotten: RegistrationParts['onForgotten']
   readonly #links = new Map<string, NameServerLink>()
   readonly #nameServers: ServerList
   /** The entry of `namesrvAddr` that each link comes from. */
@@ -70,6 +73,7 @@ export class Registration extends Lifecycle {
     super()
     this.#parts = { ...parts, requests: new RegistrationRequests(parts) }
     this.#nameServers = parts.nameServers
+    this.#onForgotten = parts.onForgotten
     const follow = () => this.#follow()
     this.#following = startPeriodic('looking up name servers', FOLLOW_MS, follow, parts.logger)
     if (parts.config.enableSlaveActingMaster) this.#heartbeats = startHeartbeats(parts)
@@ -84,8 +88,9 @@ export class Registration extends Lifecycle {
   /** Handles the requests that name servers send over the broker's own connections. */
   route(code: number): RequestHandler | undefined {
     if (code !== RequestCode.FORGET_MISSING_BROKERS) return undefined
-    return (request) => {
+    return async (request) => {
       this.#parts.requests.keepSeen(request)
+      await this.#onForgotten?.()
       return createResponse(request, ResponseCode.SUCCESS)
     }
   }

@@ -21,6 +21,7 @@ export interface GroupHealth {
 }
 
 interface Witness extends Pick<Health, 'brokerName' | 'expected' | 'readOnlyBrokers'> {
+  readonly awaitedBrokers?: readonly string[]
   readonly registered?: RegisteredBrokers
 }
 
@@ -38,6 +39,10 @@ export function groupFailures(
   const expected = new Map(lists.flatMap((list) => [...list.keys()].map((name) => [name, 1])))
   for (const { brokerName, count } of [...given, ...servers.flatMap((one) => one.expected)]) {
     expected.set(brokerName, Math.max(count, expected.get(brokerName) ?? 0))
+  }
+  // A restored broker may wait for others of which no name server has heard.
+  for (const name of servers.flatMap(({ awaitedBrokers = [] }) => awaitedBrokers)) {
+    expected.getOrInsert(name, 1)
   }
   const readOnly = new Set(servers.flatMap(({ readOnlyBrokers }) => readOnlyBrokers))
   return [...expected].flatMap(([brokerName, count]) => {

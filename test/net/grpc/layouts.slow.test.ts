@@ -6,6 +6,7 @@ import { readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test, vi } from 'vitest'
 import { javaHash } from '../../../engine/format/java-hash.ts'
+import { RollCalls } from '../../../net/broker/grpc/roll-calls.ts'
 import { TopicLayouts } from '../../../net/broker/grpc/topic-layouts.ts'
 import { Producer, silentLogger } from '../../../net/client/index.ts'
 import { DeadLetterSender } from '../../../net/client/producer/dead-letter.ts'
@@ -22,13 +23,14 @@ import { createResponse } from '../../../net/remoting/remoting-command.ts'
 import { BrokerPair } from '../../helpers/broker-pair.ts'
 import { callAgena } from '../../helpers/called-agena.ts'
 import { requestOf } from '../../helpers/request-of.ts'
-import { RunningStandalone } from '../../helpers/running-standalone.ts'
+import { RunningStandalone, sendFields } from '../../helpers/running-standalone.ts'
 import { temporaryFolder } from '../../helpers/temporary-folder.ts'
 import { closeAfterTest } from '../remoting/opened.ts'
 import { createTopic } from './broker-setup.ts'
 import { GrpcClient } from './grpc-client.ts'
 
 const topic = 'Orders'
+const SOON = { timeout: 20_000 }
 const GROUPS = Array.from({ length: 16 }, (_, at) => `order-${at}`)
 const GROUPS_OF_B = GROUPS.filter((group) => jumpHash(javaHash(group), 8) >= 4)
 
@@ -161,6 +163,73 @@ test('a rejection names the way out, which takes effect without a client', async
   await expect.poll(() => acceptedAt(b)).toEqual(GROUPS)
 })
 
+test('a broker applies --forget before the command ends', async () => {
+  using folder = temporaryFolder()
+  const { nameServer, start } = await prepare(folder.path)
+  using _rollCalls = vi.spyOn(RollCalls.prototype, 'everySecond').mockReturnValue()
+  {
+    await using _b = await start('b')
+    await callAgena(['health', '--forget', 'a', '-n', nameServer])
+  }
+  const dataDirectory = join(folder.path, 'b')
+  await using b = await RunningStandalone.start({ brokerName: 'b' }, { dataDirectory })
+  expect(await acceptedAt(b)).toEqual(GROUPS)
+})
+
+test('a lost master can be forgotten while its slave runs, until it returns', async () => {
+  await using b = await RunningStandalone.start({ brokerName: 'b' })
+  const nameServer = b.server.nameServerAddress
+  await using pair = new BrokerPair(nameServer)
+  await pair.startMaster()
+  const master = { ask: (code: number, fields = {}, body?: Buffer) => pair.ask('master', code, fields, body) }
+  for (const broker of [b, master]) await createTopic(broker, 'FIFO', { topic })
+  await pair.startSlave()
+  using client = new GrpcClient(b.server.grpcAddress)
+  const whenBothRun = () => expect.poll(() => permissionsAt(client), SOON).toHaveLength(8)
+  const acceptedCount = async () => (await acceptedAt(b)).length
+  await whenBothRun()
+  await pair.stop('master')
+  await expect.poll(acceptedCount, SOON).toBeLessThan(GROUPS.length)
+  await callAgena(['health', '--forget', 'pair', '-n', nameServer])
+  await expect.poll(acceptedCount, SOON).toBe(GROUPS.length)
+
+  await pair.startMaster()
+  await whenBothRun()
+  await pair.stop('master')
+  await callAgena(['health', '--forget', 'unrelated', '-n', nameServer])
+  await expect.poll(acceptedCount, SOON).toBeLessThan(GROUPS.length)
+})
+
+test.each([true, false])('sharding keys keep their queues, with gRPC %s', async (isOn) => {
+  using folder = temporaryFolder()
+  const { nameServer, start, warnings } = await prepare(folder.path, 'FIFO', {
+    grpcServerEnable: isOn,
+  })
+  const queuesOfKeys = async () => {
+    const options = { nameServers: [nameServer], logger: silentLogger, sendTimeoutMs: 30_000 }
+    await using producer = await Producer.start({ ...options, group: 'g' })
+    const send = (shardingKey: string) =>
+      producer.send({ topic: 'Steps', body: 'body' }, { shardingKey }).then(
+        ({ queue }) => `${queue.brokerName}${queue.queueId}`,
+        (error: Error) => /health --forget a/.exec(error.message)?.[0],
+      )
+    return await Promise.all(GROUPS.map(send))
+  }
+  const ofJava = GROUPS.map((key) => Math.abs(javaHash(key) % 8)).map(
+    (at) => `${at < 4 ? 'a' : 'b'}${at % 4}`,
+  )
+  await using b = await start('b')
+  {
+    await using a = await start('a')
+    for (const broker of [a, b]) await createTopic(broker, 'NORMAL', { topic: 'Steps' })
+    expect(await queuesOfKeys()).toEqual(ofJava)
+    const path = join(folder.path, 'b/agena/topic-layouts.json')
+    await expect.poll(() => readFileSync(path, 'utf8')).toContain('Steps')
+  }
+  expect(await queuesOfKeys()).toEqual(ofJava.map((one) => one.replace(/a./, 'health --forget a')))
+  expect(warnings.filter((line) => !isOn && line.includes('gRPC'))).toEqual([])
+})
+
 test('a new broker learns from a running one of those that are down', async () => {
   using folder = temporaryFolder()
   const { start } = await prepare(folder.path)
@@ -267,6 +336,11 @@ test("a store's copy in another cluster keeps the layout, but not the addresses"
   const [own, original] = [copy, a].map(({ server }) => parseAddress(server.grpcAddress!).port)
   expect(route).toContain(`"port":${own}`)
   expect(route).not.toContain(`"port":${original}`)
+
+  const health = ['health', '-n', copy.server.nameServerAddress]
+  expect((await callAgena(health)).stdout).toMatch(/ a is missing/)
+  expect((await callAgena([...health, '--forget', 'a'])).stdout).not.toContain('missing')
+  await expect.poll(() => acceptedAt(copy)).toEqual(GROUPS)
 })
 
 test.each([true, false])('our senders keep each lite topic at home, with gRPC %s', async (isOn) => {
@@ -310,13 +384,14 @@ test.each([true, false])('our senders keep each lite topic at home, with gRPC %s
 test("a resent message goes to its group's home, or elsewhere while that is down", async () => {
   using folder = temporaryFolder()
   const { nameServer, start } = await prepare(folder.path)
-  await using _b = await start('b')
+  await using b = await start('b')
   const options = { nameServers: [nameServer], logger: silentLogger }
   await using producer = await Producer.start({ ...options, group: 'g', sendTimeoutMs: 30_000 })
   await using sender = new DeadLetterSender(options)
   for (const shardingKey of GROUPS) {
-    const { offsetMessageId } = await producer.send({ topic, body: 'body' }, { shardingKey })
-    const stored = (await producer.viewMessage(topic, offsetMessageId))!
+    const fields = sendFields(topic, { i: `__SHARDINGKEY\x01${shardingKey}\x02` })
+    const { extFields } = await b.ask(RequestCode.SEND_MESSAGE_V2, fields, Buffer.from('body'))
+    const stored = (await producer.viewMessage(topic, extFields.get('msgId')!))!
     const hash = javaHash(shardingKey)
     const queueId = GROUPS_OF_B.includes(shardingKey) ? jumpHash(hash, 8) - 4 : jumpHash(hash, 4)
     const queue = { topic, brokerName: 'b', queueId }
