@@ -7,7 +7,6 @@ import type { RemotingClient } from '../../remoting/remoting-client.ts'
 import type { ServerList } from '../../remoting/server-list.ts'
 import type { OpenTls } from '../../remoting/tls/server-tls.ts'
 import type { AccessGuard } from '../access/access-guard.ts'
-import type { Durability } from '../base/durability.ts'
 import type { ClientRegistry } from '../clients/client-registry.ts'
 import type { RateLimits } from '../limits/rate-limits.ts'
 import type { LiteConsumers } from '../lite/lite-consumers.ts'
@@ -29,7 +28,6 @@ export interface GatewayParts {
   readonly topics: TopicConfigs
   readonly groups: SubscriptionGroups
   readonly clients: ClientRegistry
-  readonly durability: Pick<Durability, 'whenProgressCopied'>
   readonly guard: AccessGuard
   readonly limits: Pick<RateLimits, 'toSend'>
   readonly client: RemotingClient

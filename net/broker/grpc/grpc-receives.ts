@@ -22,7 +22,6 @@ import { EXPRESSION_TYPE_SQL92, EXPRESSION_TYPE_TAG } from '../../protocol/heart
 import { storedTopicOf } from '../../protocol/pop/retry-topics.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import type { SubscriptionGroupConfig } from '../../protocol/subscription-group.ts'
-import { assertDurable } from '../base/durability.ts'
 import { type Need, needsToConsume } from '../base/permissions.ts'
 import { tagsIn } from '../filter/filter-expression.ts'
 import type {
@@ -135,15 +134,8 @@ export class GrpcReceives {
     return Promise.all(this.#handlesOf(receipts).map(move))
   }
 
-  /**
-   * A new master that lacked a FIFO delivery would hand its messages out a second time while they
-   * are being consumed. One that lacked an acknowledgement would keep the queue locked.
-   */
   whenReplicated(group: string): Promise<void> | undefined {
-    const { durability, member, isLeading } = this.#parts
-    if (member === undefined || !isLeading()) return undefined
-    if (!this.#isOrderly(group)) return undefined
-    return durability.whenProgressCopied().then(assertDurable)
+    return this.#parts.pops()?.whenReplicated(this.#isOrderly(group))
   }
 
   #isOrderly(group: string): boolean {

@@ -37,15 +37,17 @@ type AckHeader = Pick<
   'consumerGroup' | 'topic' | 'queueId' | 'offset'
 > & { readonly liteTopic?: string | undefined }
 
+type Response = RemotingCommand | Promise<RemotingCommand>
+
 export function ackRoutes(parts: AckRouteParts): Capability {
   let scanner: AckScanner | undefined
   const hot: HotHandler = (frame, connection) => {
     if (!parts.pops.isLeading) return HotOutcome.DECLINED
     scanner ??= new AckScanner()
-    // Whatever acknowledges nothing is decoded, and gets its response from `ack`.
-    if (!scanner.scan(frame) || !parts.pops.ack(handleOf(scanner, scanner.popTimeMs))) {
-      return HotOutcome.DECLINED
-    }
+    // Whatever acknowledges nothing, or has to wait, is decoded, and gets its response from `ack`.
+    if (!scanner.scan(frame)) return HotOutcome.DECLINED
+    const handle = handleOf(scanner, scanner.popTimeMs)
+    if (parts.pops.needsReplicas(handle) || !parts.pops.ack(handle)) return HotOutcome.DECLINED
     const { buffer, at } = connection.reserve(SUCCESS_BYTES_MAX)
     connection.commit(writeSuccess(buffer, at, frame.serializeType, scanner.opaque) - at)
     return HotOutcome.HANDLED
@@ -61,14 +63,16 @@ export function ackRoutes(parts: AckRouteParts): Capability {
 }
 
 /** As in RocketMQ, an acknowledgement that comes twice or too late succeeds. */
-function ack(parts: AckRouteParts, request: RemotingCommand): RemotingCommand {
+function ack(parts: AckRouteParts, request: RemotingCommand): Response {
   const header = decodeHeader(AckMessageRequestHeader, request.extFields)
   const { popTimeMs } = decodeExtraInfo(header.extraInfo)
-  if (!parts.pops.ack(handleOf(header, popTimeMs))) checkPosition(parts, header)
-  return createResponse(request, ResponseCode.SUCCESS)
+  const handle = handleOf(header, popTimeMs)
+  const isOrderly = parts.pops.needsReplicas(handle)
+  if (!parts.pops.ack(handle)) checkPosition(parts, header)
+  return replicated(parts.pops, isOrderly, createResponse(request, ResponseCode.SUCCESS))
 }
 
-function ackBatch({ pops }: AckRouteParts, request: RemotingCommand): RemotingCommand {
+function ackBatch({ pops }: AckRouteParts, request: RemotingCommand): Response {
   const acks = request.body.length === 0 ? [] : decodeBody(BatchAckRequestBody, request.body).acks
   if (acks.length === 0) throw new BrokerError(ResponseCode.NO_MESSAGE, 'the batch is empty')
   const handles: PopHandle[] = []
@@ -81,16 +85,19 @@ function ackBatch({ pops }: AckRouteParts, request: RemotingCommand): RemotingCo
       throw new BrokerError(ResponseCode.INVALID_PARAMETER, remark)
     }
   }
+  const isOrderly = handles.some((handle) => pops.needsReplicas(handle))
   for (const handle of handles) pops.ack(handle)
-  return createResponse(request, ResponseCode.SUCCESS)
+  return replicated(pops, isOrderly, createResponse(request, ResponseCode.SUCCESS))
 }
 
 /** The response keeps the pop time, so the receipts from before and after it are both valid. */
-function changeInvisibleTime(parts: AckRouteParts, request: RemotingCommand): RemotingCommand {
+function changeInvisibleTime(parts: AckRouteParts, request: RemotingCommand): Response {
   const header = decodeHeader(ChangeInvisibleTimeRequestHeader, request.extFields)
   const { popTimeMs, reviveQueueId } = decodeExtraInfo(header.extraInfo)
   const change = { invisibleMs: header.invisibleTime, isSuspended: header.suspend }
-  const dueMs = parts.pops.changeInvisibleTime(handleOf(header, popTimeMs), change)
+  const handle = handleOf(header, popTimeMs)
+  const isOrderly = parts.pops.needsReplicas(handle)
+  const dueMs = parts.pops.changeInvisibleTime(handle, change)
   if (dueMs === undefined) {
     checkPosition(parts, header)
     const remark = 'the message is not in flight: it was acknowledged, or is delivered again'
@@ -101,7 +108,12 @@ function changeInvisibleTime(parts: AckRouteParts, request: RemotingCommand): Re
     invisibleTime: dueMs - popTimeMs,
     reviveQid: reviveQueueId,
   })
-  return createResponse(request, ResponseCode.SUCCESS, { extFields })
+  const response = createResponse(request, ResponseCode.SUCCESS, { extFields })
+  return replicated(parts.pops, isOrderly, response)
+}
+
+function replicated(pops: PopOperations, isOrderly: boolean, response: RemotingCommand): Response {
+  return pops.whenReplicated(isOrderly)?.then(() => response) ?? response
 }
 
 function handleOf(header: AckHeader, popTimeMs: number): PopHandle {

@@ -6,7 +6,7 @@ import { RequestCode } from '../../protocol/request-code.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { BrokerError } from '../base/broker-error.ts'
 import type { Capability } from '../base/capability.ts'
-import type { Durability } from '../base/durability.ts'
+import { assertDurable, type Durability } from '../base/durability.ts'
 import type { ClientRegistry } from '../clients/client-registry.ts'
 import type { RateLimits } from '../limits/rate-limits.ts'
 import type { ConsumerOffsets } from '../offsets/consumer-offsets.ts'
@@ -78,6 +78,8 @@ export class PopService implements PopOperations, Capability {
   readonly #limits: RateLimits
   readonly #redelivery: Redelivery
   readonly #reviveLog: ReviveLog
+  /** Undefined unless a replica can take over. */
+  readonly #replicas: Pick<Durability, 'whenProgressCopied'> | undefined
   readonly #unlisten: () => void
   /** As of the last second. It changes when messages expire. */
   #expiredState = ''
@@ -138,6 +140,7 @@ export class PopService implements PopOperations, Capability {
     const poisonLimiter = new PoisonMessageLimiter(queues.clock, (queue) => this.#wake(queue))
     this.#orderWarnings = new OrderWarnings(parts)
     this.#polls = polls
+    this.#replicas = parts.member && parts.durability
     this.#limits = parts.limits
     this.#redelivery = new Redelivery({
       ...parts,
@@ -216,6 +219,16 @@ export class PopService implements PopOperations, Capability {
     this.#admission.checkLeading()
     const queue = this.#parts.queues.find(handle)
     return queue !== undefined && (await this.#redelivery.deadLetter(queue, handle))
+  }
+
+  whenReplicated(isOrderly: boolean): Promise<void> | undefined {
+    return isOrderly ? this.#replicas?.whenProgressCopied().then(assertDurable) : undefined
+  }
+
+  needsReplicas(handle: PopHandle): boolean {
+    if (this.#replicas === undefined) return false
+    const { queues, store } = this.#parts
+    return queues.find(handle)?.isOrderly ?? store.isLight(handle.topic)
   }
 
   oldestDeliveries(selection: PopSelection, countMax: number): PopHandle[] {

@@ -144,7 +144,15 @@ export class PopResponder extends Responder<PopRequest> implements Receiver<PopR
   resolve(result: PopResult): void {
     const isFound = result.messages.length > 0
     if (!isFound) this.parts.stats.missed()
-    this.send(isFound ? ResponseCode.SUCCESS : ResponseCode.POLLING_TIMEOUT, this.#partsOf(result))
+    const code = isFound ? ResponseCode.SUCCESS : ResponseCode.POLLING_TIMEOUT
+    const parts = this.#partsOf(result)
+    const replicated = this.parts.pops.whenReplicated(isFound && this.request.isOrderly === true)
+    if (replicated === undefined) return this.send(code, parts)
+    // After a failure, the client gets the messages by repeating its attempt id.
+    replicated.then(
+      () => this.send(code, parts),
+      (error: unknown) => this.reject(error),
+    )
   }
 
   protected sendFull(remark: string): void {
