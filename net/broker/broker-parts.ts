@@ -358,7 +358,9 @@ export class BrokerParts implements Closable {
     this.pops = pops
     const { light } = context.store
     const evictions = this.#evictions
-    const lite = light && evictions && new LiteConsumers({ ...context, evictions, light, pops })
+    const isSpread = (parent: string) => this.grpc.layouts.of(parent).brokers.size > 0
+    const lite =
+      light && evictions && new LiteConsumers({ ...context, evictions, isSpread, light, pops })
     this.#lite = lite
     const schedule = new ScheduleService({ ...context, delays: this.#delays })
     const transactions = new Transactions({ ...context, known: this.#decidedHalves?.known })

@@ -35,13 +35,16 @@ export interface Operations {
   announce(caller: Caller, request: Membership): void
   /** Checks that the caller may act as a member of the group. */
   checkMember(caller: Caller, group: string): void
-  /** @param onEvicted is called when another client of an exclusive group has taken a name */
+  /**
+   * @param onEvicted is called when another client of an exclusive group has taken a name
+   * @returns in such a group, a version for the next add
+   */
   subscribeLite(
     caller: Caller,
     change: LiteSubscriptionChange,
     onEvicted: (liteTopic: string) => void,
     arrival: LiteArrival,
-  ): Promise<void>
+  ): Promise<number | undefined>
   /** Ends the lite subscriptions of a client that has passed {@link checkMember}. */
   leaveLite(group: string, clientId: string): void
   /** Throws when the whole request is rejected. Otherwise `listener` gets each result. */
@@ -182,6 +185,8 @@ export interface Route {
   readonly places: readonly Place[]
   /** The brokers of the topic that are down, if it may have message groups. @default none */
   readonly absentNames?: readonly string[]
+  /** The brokers over which its message groups are placed, also absent ones. @default none */
+  readonly homes?: readonly BrokerQueues[]
 }
 
 /** Where a broker serves gRPC. */

@@ -4,7 +4,6 @@
  * (200074), GET_PARENT_TOPIC_INFO (200075), GET_LITE_TOPIC_INFO (200076), GET_LITE_CLIENT_INFO
  * (200077), GET_LITE_GROUP_INFO (200078), TRIGGER_LITE_DISPATCH (200079).
  */
-import { systemClock } from '../../engine/base/real-timers.ts'
 import { optional, required, withDefault } from './header-table.ts'
 import {
   boolean,
@@ -69,7 +68,7 @@ const LiteSubscriptionChange = object({
   /** Only for `PARTIAL_ADD`. */
   offsetOption: optionalMember(OffsetOption),
   topic: text,
-  /** See {@link nextLiteVersion}. Apache's clients and proxy send none, or 0. */
+  /** See `versionOf` in `lite-rules.ts`. Apache's clients and proxy send none, or 0. */
   version: optionalMember(int64),
 })
 export type LiteSubscriptionChange = ShapeOf<typeof LiteSubscriptionChange>
@@ -80,16 +79,8 @@ export type LiteSubscriptionChange = ShapeOf<typeof LiteSubscriptionChange>
  */
 export type LiteArrival = 'once' | 'repeatedly' | 'late'
 
-let lastVersion = 0
-
-/**
- * A version by which all brokers order simultaneous subscriptions to a name alike: the time in
- * microseconds, but above all earlier results and `seen`.
- */
-export function nextLiteVersion(seen = 0): number {
-  lastVersion = Math.max(systemClock() * 1000, lastVersion + 1, seen + 1)
-  return lastVersion
-}
+/** Agena's field in the response for an exclusive group: the broker's offer for the next add. */
+export const NEXT_VERSION_FIELD = 'nextVersion'
 
 /** Java: LiteSubscriptionCtlRequestBody. */
 export const LiteSubscriptionBody = object({ subscriptionSet: list(LiteSubscriptionChange) })
@@ -99,6 +90,8 @@ export const NotifyUnsubscribeLiteHeader = {
   liteTopic: required('string'),
   consumerGroup: required('string'),
   clientId: required('string'),
+  /** The sender's name. RocketMQ has none. */
+  bname: optional('string'),
 } as const
 
 /** Java: GetBrokerLiteInfoResponseBody. */

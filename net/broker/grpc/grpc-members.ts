@@ -91,7 +91,7 @@ export async function subscribeLite(
   change: LiteSubscriptionChange,
   onEvicted: (liteTopic: string) => void,
   arrival: LiteArrival,
-): Promise<void> {
+): Promise<number | undefined> {
   const { group, topic } = change
   if (!parts.config.enableLmq) throw liteUnsupported()
   checkTopic(topic)
@@ -103,7 +103,7 @@ export async function subscribeLite(
   }
   const lite = parts.lite()
   if (lite === undefined) throw notLeading()
-  await lite.change(change, onEvicted, arrival)
+  return await lite.change(change, onEvicted, arrival)
 }
 
 /** A consumer of the wrong kind for its group would wait without an error. */

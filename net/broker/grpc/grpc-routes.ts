@@ -133,6 +133,7 @@ export class GrpcRoutes {
       isHostCertified: tls.server?.files.covers(config.brokerIP1) === true,
       brokers: needsOwnAddresses && masters.length > 0 ? brokers : live,
       absentNames: brokers.filter(({ isAbsent }) => isAbsent).map(({ name }) => name),
+      homes: brokers,
       messageTypes: acceptedTypesOf(layout),
       isFifo:
         group !== undefined &&

@@ -6,6 +6,7 @@
 import { join } from 'node:path'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { type JsonShape, list, text } from '../../protocol/json-shape.ts'
+import type { EvictionTable } from '../../protocol/lite-rules.ts'
 import { objectFormat, SavedMap } from '../base/saved-map.ts'
 import type { ReplicatedTable } from '../base/table.ts'
 
@@ -21,7 +22,7 @@ export function clientKeyOf(group: string, clientId: string): string {
 }
 
 /** By {@link clientKeyOf}. The oldest name comes first. */
-export class Evictions extends SavedMap<Set<string>> implements ReplicatedTable {
+export class Evictions extends SavedMap<Set<string>> implements EvictionTable, ReplicatedTable {
   readonly kind = 'progress'
   readonly name = 'lite-evictions'
 

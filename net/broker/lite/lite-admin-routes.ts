@@ -101,8 +101,8 @@ async function topicInfo({ light, lite, topics }: LiteAdminParts, fields: Fields
   checkParent(topics, parentTopic)
   const name = lightNameOf(parentTopic, liteTopic)
   const subscriber = [...(lite()?.groupsUnder(parentTopic) ?? [])].flatMap((group) => {
-    const clients = group.wildcard ? [{ clientId: '*' }] : group.subscribersOf(name)
-    return clients.map(({ clientId }) => ({ clientId, group: group.name }))
+    const ids = group.wildcard ? ['*'] : group.subscribersOf(name).map(({ link }) => link.clientId)
+    return ids.map((clientId) => ({ clientId, group: group.name }))
   })
   const [minOffset, maxOffset] = [light.minOffset(name), light.maxOffset(name)]
   const lastUpdateTimestamp = await light.storeTimeAt(name, maxOffset - 1)
@@ -121,10 +121,10 @@ function clientInfo(parts: LiteAdminParts, fields: Fields): Buffer {
   const timeOf = (ms: number | undefined) =>
     ms === undefined ? NONE : Math.round(systemClock() - performance.now() + ms)
   return encodeBody(LiteClientInfo, {
-    lastAccessTime: timeOf(client && seenMsOf(client)),
-    lastConsumeTime: timeOf(client?.poppedMs),
+    lastAccessTime: timeOf(client && seenMsOf(client.link)),
+    lastConsumeTime: timeOf(client?.link.poppedMs),
     liteTopicCount: client?.names.size ?? NONE,
-    liteTopicSet: [...(client?.names ?? [])].slice(0, Math.min(maxCount, LISTED_NAMES_MAX)),
+    liteTopicSet: [...(client?.names.keys() ?? [])].slice(0, Math.min(maxCount, LISTED_NAMES_MAX)),
   })
 }
 

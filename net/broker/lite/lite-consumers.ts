@@ -7,6 +7,7 @@
 import { performance } from '../../../engine/base/real-timers.ts'
 import { flawOfLiteTopic, lightNameOf, liteTopicOf } from '../../../engine/format/light-names.ts'
 import type { LightQueues } from '../../../workers/store/store.ts'
+import { PAUSE_MS } from '../../protocol/lite-rules.ts'
 import {
   LITE_ACTIONS,
   type LiteArrival,
@@ -34,7 +35,7 @@ import type { Topic } from '../topics/topic.ts'
 import { isLiteTopic } from '../topics/topic-attributes.ts'
 import type { TopicConfigs } from '../topics/topic-configs.ts'
 import type { Evictions } from './evictions.ts'
-import { LiteGroup, type LiteGroupParts, type Subscriber } from './lite-group.ts'
+import { type ClientLink, type LiteClient, LiteGroup, type LiteGroupParts } from './lite-group.ts'
 
 const CLIENT_ID_LENGTH_MAX = 256
 const CLIENT_COUNT_MAX = 100_000
@@ -50,6 +51,8 @@ export interface LiteConsumersParts {
   /** Set if a controller elects the master. */
   readonly member?: object | undefined
   readonly pops: PopService
+  /** Whether other brokers have a parent topic too. */
+  readonly isSpread: (parent: string) => boolean
 }
 
 export class LiteConsumers implements Capability {
@@ -60,6 +63,8 @@ export class LiteConsumers implements Capability {
   readonly #unlisten: readonly (() => void)[]
   /** By `performance.now()`. Undefined once the clients of earlier masters have had their time. */
   #openedMs: number | undefined = performance.now()
+  /** When this broker was last seen running, by `performance.now()`. */
+  #awakeMs = performance.now()
   /** The changes of the evictions whose save has begun. */
   #savedCount = 0
 
@@ -101,27 +106,32 @@ export class LiteConsumers implements Capability {
   }
 
   /** See `PopRequest.lite`. @throws {BrokerError} as {@link checkBinding} */
-  readyFor({ clientId = '', group, topic }: PopRequest): ReadyQueues {
-    const config = checkBinding(this.#parts, group, topic)
-    const client = this.#clientIn(this.#open(config, topic), clientId)
-    client.poppedMs = performance.now()
-    return client.ready
+  readyFor({ attemptId, clientId = '', group: groupName, topic }: PopRequest): ReadyQueues {
+    const nowMs = this.#now()
+    const group = this.#open(checkBinding(this.#parts, groupName, topic), topic)
+    const client = this.#clientIn(group, clientId)
+    const { link } = client
+    const mayBeRepeated = link.poppedMs === undefined && this.#openedMs !== undefined
+    if (mayBeRepeated && attemptId !== undefined) group.resume(client, attemptId)
+    link.poppedMs = nowMs
+    return link.ready
   }
 
   /**
    * Changes the names of a client. A rejected change adds none.
+   * @returns in an exclusive group, a version for the next add: see `versionOf`
    * @throws {BrokerError} as {@link checkBinding}; LITE_SUBSCRIPTION_QUOTA_EXCEEDED;
    *   ILLEGAL_OPERATION for a name in a wildcard group
    */
   async change(
     change: LiteSubscriptionChange,
-    onEvicted: Subscriber['onEvicted'],
+    onEvicted: ClientLink['onEvicted'],
     arrival: LiteArrival = 'once',
-  ): Promise<void> {
+  ): Promise<number | undefined> {
     const { durability, evictions, light, member } = this.#parts
     const { action, offsetOption } = change
-    if (action === 'COMPLETE_REMOVE') return this.leave(change.group, change.clientId)
-    const { quota } = liteRulesOf(checkBinding(this.#parts, change.group, change.topic))
+    if (action === 'COMPLETE_REMOVE') return void this.leave(change.group, change.clientId)
+    const { isExclusive, quota } = liteRulesOf(checkBinding(this.#parts, change.group, change.topic))
     const names = namesOf(change)
     const offsets = new Map<string, number | undefined>()
     if (action === 'PARTIAL_ADD' && offsetOption !== undefined) {
@@ -131,10 +141,13 @@ export class LiteConsumers implements Capability {
     while (!light.isReady) await light.streams.whenReady()
     const { count } = evictions.journal
     this.#apply(change, names, offsets, onEvicted, arrival)
+    const version = isExclusive ? this.group(change.group)!.subscriptions.nextVersion() : undefined
     // The client repeats its names after a failover, but not their start, or whom it has evicted.
     const mayHaveEvicted = action === 'PARTIAL_ADD' && evictions.journal.count > count
-    if (member === undefined || (offsets.size === 0 && !mayHaveEvicted)) return
-    assertDurable(await durability.whenProgressCopied())
+    if (member !== undefined && (offsets.size > 0 || mayHaveEvicted)) {
+      assertDurable(await durability.whenProgressCopied())
+    }
+    return version
   }
 
   leave(groupName: string, clientId: string): void {
@@ -143,7 +156,8 @@ export class LiteConsumers implements Capability {
     if (client !== undefined) group!.leave(client)
   }
 
-  everySecond(nowMs: number): void {
+  everySecond(): void {
+    const nowMs = this.#now()
     const { config, evictions } = this.#parts
     const timeoutMs = config.liteSubscriptionTimeoutMs
     for (const group of this.#groups.values()) {
@@ -159,19 +173,34 @@ export class LiteConsumers implements Capability {
     for (const unlisten of this.#unlisten) unlisten()
   }
 
+  /** Also notices a pause of this process, before anything is delivered or changed after it. */
+  #now(): number {
+    const nowMs = performance.now()
+    if (nowMs - this.#awakeMs > PAUSE_MS) {
+      for (const { parent, subscriptions } of this.#groups.values()) {
+        if (this.#parts.isSpread(parent)) subscriptions.onPause(nowMs)
+      }
+    }
+    this.#awakeMs = nowMs
+    return nowMs
+  }
+
   #apply(
-    { action, clientId, group: groupName, topic, version = 0 }: LiteSubscriptionChange,
+    { action, clientId, group: groupName, topic, version }: LiteSubscriptionChange,
     names: ReadonlySet<string>,
     offsets: ReadonlyMap<string, number | undefined>,
-    onEvicted: Subscriber['onEvicted'],
+    onEvicted: ClientLink['onEvicted'],
     arrival: LiteArrival,
   ): void {
+    const nowMs = this.#now()
     const config = checkBinding(this.#parts, groupName, topic)
     const rules = liteRulesOf(config)
     const group = this.#open(config, topic)
     const client = this.#clientIn(group, clientId)
-    client.syncedMs = performance.now()
-    client.onEvicted = onEvicted
+    const { subscriptions } = group
+    client.link.syncedMs = nowMs
+    client.link.onEvicted = onEvicted
+    client.isRelayed = arrival !== 'once'
     if (group.wildcard !== undefined) {
       if (action !== 'PARTIAL_ADD') return
       const remark = `group ${groupName} consumes all lite topics (lite.sub.wildcard)`
@@ -179,22 +208,21 @@ export class LiteConsumers implements Capability {
     }
     const isNew = (name: string) => !rules.isExclusive || group.subscribersOf(name).length === 0
     const admit = (added: readonly string[]): void => {
-      checkClientQuota(rules.quota, client.names.size - client.reserved.size, added.length)
+      checkClientQuota(rules.quota, client.names.size, added.length)
       this.#checkRoom(added.filter(isNew).length)
     }
     if (action === 'PARTIAL_REMOVE') {
-      for (const name of names) group.remove(client, name, rules)
+      for (const name of names) subscriptions.remove(client, name, rules, nowMs)
     } else if (action === 'COMPLETE_ADD') {
-      const added = group.keepOnly(client, names, rules)
+      const added = subscriptions.keepOnly(client, names, rules, nowMs)
       admit(added)
-      group.restore(client, added)
+      subscriptions.restore(client, added)
       for (const name of added) this.#claim(group, name)
     } else {
       const added = [...names].filter((name) => !client.names.has(name))
       admit(added)
-      for (const name of names) {
-        group.add(client, name, rules, { offset: offsets.get(name), version, arrival })
-      }
+      const claim = { offsets, version, isLate: arrival === 'late' }
+      subscriptions.add(client, names, rules, claim, nowMs)
       for (const name of added) this.#claim(group, name)
     }
   }
@@ -217,7 +245,7 @@ export class LiteConsumers implements Capability {
     throw overQuota(`the broker takes ${countMax} lite subscriptions (maxLiteSubscriptionCount)`)
   }
 
-  #clientIn(group: LiteGroup, clientId: string): Subscriber {
+  #clientIn(group: LiteGroup, clientId: string): LiteClient {
     const known = group.clients.get(clientId)
     if (known !== undefined) return known
     if (clientId === '' || clientId.length > CLIENT_ID_LENGTH_MAX) {

@@ -123,7 +123,7 @@ export class LiteLags {
     const pause = () => nextTurn().then(() => streams.whenReady())
     let count = 0
     await streams.whenReady()
-    for (const name of lite()?.group(group)?.names ?? []) {
+    for (const name of lite()?.group(group)?.subscriptions.names ?? []) {
       subscribed.add(light.idOf(name))
       if (++count % SLICE_COUNT === 0) await pause()
     }

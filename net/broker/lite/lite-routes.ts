@@ -3,6 +3,8 @@ import { decodeHeader, encodeHeaderFields } from '../../protocol/header-table.ts
 import { decodeBody } from '../../protocol/json-shape.ts'
 import {
   LiteSubscriptionBody,
+  type LiteSubscriptionChange,
+  NEXT_VERSION_FIELD,
   NotifyUnsubscribeLiteHeader,
   PopLiteMessageRequestHeader,
 } from '../../protocol/lite-topic.ts'
@@ -59,7 +61,7 @@ function pop(parts: LiteRouteParts, command: RemotingCommand, connection: Connec
 }
 
 async function change(
-  { lite }: LiteRouteParts,
+  { config, lite }: LiteRouteParts,
   request: RemotingCommand,
   connection: Connection,
 ): Promise<RemotingCommand> {
@@ -69,14 +71,18 @@ async function change(
   if (changes.length === 0) {
     throw new BrokerError(ResponseCode.ILLEGAL_OPERATION, 'the request has no subscriptions')
   }
-  for (const one of changes) await lite.change(one, notifierOf(connection, one.group, one.clientId))
-  return createResponse(request, ResponseCode.SUCCESS)
+  const extFields = new Map<string, string>()
+  for (const one of changes) {
+    const version = await lite.change(one, notifierOf(connection, config.brokerName, one))
+    if (version !== undefined) extFields.set(NEXT_VERSION_FIELD, String(version))
+  }
+  return createResponse(request, ResponseCode.SUCCESS, { extFields })
 }
 
-function notifierOf(connection: Connection, consumerGroup: string, clientId: string) {
+function notifierOf(connection: Connection, bname: string, { clientId, group }: LiteSubscriptionChange) {
   return (liteTopic: string): void => {
     if (!connection.callable) return
-    const header = { liteTopic, consumerGroup, clientId }
+    const header = { liteTopic, consumerGroup: group, clientId, bname }
     const extFields = encodeHeaderFields(NotifyUnsubscribeLiteHeader, header)
     connection.invokeOneway(createRequest(RequestCode.NOTIFY_UNSUBSCRIBE_LITE, { extFields }))
   }

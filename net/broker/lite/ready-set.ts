@@ -49,6 +49,10 @@ export class ReadySet implements ReadyQueues {
       last.names = last.names.filter((one) => one !== name)
   }
 
+  noteResponse(clientId: string, attemptId: string, names: string[]): void {
+    if (names.length > 0) this.#responses.set(clientId, { attemptId, names })
+  }
+
   forgetClient(clientId: string): void {
     this.#responses.delete(clientId)
   }
@@ -76,9 +80,7 @@ export class ReadySet implements ReadyQueues {
     }
     const isScanning = this.scan()
     const isCut = this.#offerEach(this.names, attempt, popped)
-    if (popped.length > 0 && attemptId !== undefined) {
-      this.#responses.set(clientId, { attemptId, names: popped })
-    }
+    if (attemptId !== undefined) this.noteResponse(clientId, attemptId, popped)
     if (isScanning || isCut) this.#continueSoon()
     return isScanning || isCut
   }

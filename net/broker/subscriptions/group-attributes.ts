@@ -1,5 +1,6 @@
 /** The attributes that a group may have (SubscriptionGroupAttributes), and Agena's `broadcast`. */
 
+import type { LiteRules } from '../../protocol/lite-rules.ts'
 import { isLightName } from '../../../engine/format/light-names.ts'
 import type { SubscriptionGroupConfig } from '../../protocol/subscription-group.ts'
 import { LITE_PARENT_ATTRIBUTE } from '../../protocol/subscription-group.ts'
@@ -58,17 +59,6 @@ export function boundTopicOf(group: SubscriptionGroupConfig | undefined): string
 /** Whether a group consumes all lite topics of its parent. As in RocketMQ, any value counts. */
 export function isWildcardGroup({ attributes }: SubscriptionGroupConfig): boolean {
   return attributes.has(LITE_WILDCARD)
-}
-
-/** How the clients of a group subscribe to lite topics. */
-export interface LiteRules {
-  /** A new subscriber of a name evicts the earlier one. */
-  readonly isExclusive: boolean
-  /** Whether the group returns to the first message after an eviction, or an unsubscription. */
-  readonly resetsAtEviction: boolean
-  readonly resetsAtRemoval: boolean
-  /** Most names of one client. */
-  readonly quota: number
 }
 
 export function liteRulesOf({ attributes }: SubscriptionGroupConfig): LiteRules {

@@ -30,7 +30,7 @@ export interface RequestedConsumer extends ConsumerState {
   /** @internal Called when a name server says that a route has changed. */
   routesChanged(): void
   /** Called when a broker says that another member has taken a lite topic. */
-  evicted(liteTopic: string): void
+  evicted(liteTopic: string, brokerName?: string): void
 }
 
 /** Options of {@link ConsumerRequests}. */
@@ -87,8 +87,8 @@ export class ConsumerRequests {
 
   /** A one-way request. */
   #evict({ extFields }: RemotingCommand): undefined {
-    const { consumerGroup, liteTopic } = decodeHeader(NotifyUnsubscribeLiteHeader, extFields)
-    if (consumerGroup === this.#group) this.#consumer.evicted(liteTopic)
+    const { bname, consumerGroup, liteTopic } = decodeHeader(NotifyUnsubscribeLiteHeader, extFields)
+    if (consumerGroup === this.#group) this.#consumer.evicted(liteTopic, bname)
   }
 
   async #resetOffsets(request: RemotingCommand): Promise<RemotingCommand> {

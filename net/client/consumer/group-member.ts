@@ -207,8 +207,8 @@ export class GroupMember extends Lifecycle implements RequestedConsumer {
     throw new ClientError('CLIENT_SUBSCRIPTION_INVALID', 'lite topics need the option parentTopic')
   }
 
-  evicted(liteTopic: string): void {
-    if (this.lite?.evict(liteTopic) !== true) return
+  evicted(liteTopic: string, brokerName?: string): void {
+    if (this.lite?.evict(liteTopic, brokerName) !== true) return
     this.instance.events.emit('onEvicted', this.#options.pop!.lite.onEvicted, liteTopic)
   }
 

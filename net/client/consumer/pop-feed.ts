@@ -1,5 +1,7 @@
-import { clearTimeout, performance, setTimeout, sleep } from '../../../engine/base/real-timers.ts'
+import { performance, sleep } from '../../../engine/base/real-timers.ts'
 import { MIB } from '../../../engine/base/units.ts'
+import { within } from '../../../engine/base/within.ts'
+import { Share } from '../../protocol/lite-rules.ts'
 import type { PoppedMessage, PopSource } from '../pop/pop-source.ts'
 
 /** Options of a {@link PopFeed}. */
@@ -25,21 +27,16 @@ const WAIT_MS = 15_000
 const SPACING_MS = 10
 /** Size that the first pop expects: the default limit of a message. */
 const FIRST_MESSAGE_BYTES = 4 * MIB
-/** Longest time for which a failure holds back other messages, in milliseconds. */
-const FAILURE_MS_MAX = 1_000
 
 /** Pops from one source, one request after the other, until it is stopped. */
 export class PopFeed {
   /** Totals of its messages that the consumer holds. */
   heldCount = 0
   heldBytes = 0
-  /** Those of them that are in the listener, or could be. */
-  dueCount = 0
+  readonly share: Share = new Share()
   /** Ends after the last pop, and the release of its messages if the feed is stopped. */
   lastPop: Promise<unknown> | undefined
   readonly #options: PopFeedOptions
-  /** The parts of `dueCount` that have failed and gone back to the broker, by their timers. */
-  readonly #failures = new Map<NodeJS.Timeout, number>()
   #isStopped = false
   #interval: Promise<void> | undefined
   /** Size of the largest message in the last pop. A pop can ask only for a number of them. */
@@ -60,18 +57,6 @@ export class PopFeed {
   /** Lets the feed check its room again. */
   wake(): void {
     this.#room?.resolve()
-  }
-
-  /** Counts returned messages as due during their pause, or failing would win a larger share. */
-  noteFailure(messageCount: number, pauseMs: number): void {
-    const timer = setTimeout(() => this.#endFailure(timer), Math.min(pauseMs, FAILURE_MS_MAX))
-    this.#failures.set(timer.unref(), messageCount)
-    this.dueCount += messageCount
-  }
-
-  /** The listener works, so the failures were those of their messages. */
-  noteSuccess(): void {
-    for (const timer of this.#failures.keys()) this.#endFailure(timer)
   }
 
   /** Pops no more. Resolves when the messages that were on their way are released. */
@@ -95,7 +80,8 @@ export class PopFeed {
         await this.#interval
       } else {
         this.#room = Promise.withResolvers()
-        await this.#room.promise
+        const leftMs = this.share.fallsAtMs - performance.now()
+        await (Number.isFinite(leftMs) ? within(leftMs, this.#room.promise) : this.#room.promise)
       }
     }
   }
@@ -130,13 +116,6 @@ export class PopFeed {
     if (count === messages.length) return
     this.#promptPop = source.release(messages.slice(count))
     await this.#promptPop
-  }
-
-  #endFailure(timer: NodeJS.Timeout): void {
-    clearTimeout(timer)
-    this.dueCount -= this.#failures.get(timer)!
-    this.#failures.delete(timer)
-    this.wake()
   }
 
   get #freeBytes(): number {

@@ -98,7 +98,7 @@ export class PoppedBatch implements ConsumeSource {
   }
 
   onSuccess(): void {
-    this.feed.noteSuccess()
+    this.feed.share.noteSuccess()
   }
 
   readonly complete = (messages: readonly PulledMessage[]): void => {
@@ -124,7 +124,7 @@ export class PoppedBatch implements ConsumeSource {
     const head = this.#head
     const callable = head === undefined ? this.#held.size : head.messages.length
     const dueCount = Math.min(callable, this.#held.size)
-    this.feed.dueCount += dueCount - this.#dueCount
+    this.feed.share.dueCount += dueCount - this.#dueCount
     this.#dueCount = dueCount
     this.feed.wake()
   }

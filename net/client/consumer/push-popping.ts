@@ -179,10 +179,10 @@ export class PushPopping {
   }
 
   /** Takes little more than the listener can use, because other members may be idle. */
-  #hasRoom({ dueCount, heldCount }: PopFeed): boolean {
+  #hasRoom({ heldCount, share }: PopFeed): boolean {
     const { batchSizeMax, consumeConcurrency, pullCountMax } = this.#config
     const usable = consumeConcurrency * batchSizeMax + pullCountMax
-    return dueCount < usable && heldCount < this.#limits().countMax
+    return share.countAt(performance.now()) < usable && heldCount < this.#limits().countMax
   }
 
   /**
@@ -217,7 +217,7 @@ export class PushPopping {
   #handBack(batch: PoppedBatch, messageCount: number, pauseMs: number): void {
     const { feed } = batch
     if (!feed.source.hasExactAttempts) return this.#makeRoom(feed)
-    feed.noteFailure(messageCount, pauseMs)
+    feed.share.noteFailure(messageCount, pauseMs, performance.now())
     this.#releaseUncalled(batch)
     const change = { invisibleMs: pauseMs }
     for (const { receipt } of this.#forget(batch)) {

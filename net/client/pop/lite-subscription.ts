@@ -8,9 +8,10 @@ import { SerialTasks } from '../../../engine/base/serial-tasks.ts'
 import { within } from '../../../engine/base/within.ts'
 import { flawOfLiteTopic, lightNameOf } from '../../../engine/format/light-names.ts'
 import { encodeBody } from '../../protocol/json-shape.ts'
+import { versionOf } from '../../protocol/lite-rules.ts'
 import {
   LiteSubscriptionBody,
-  nextLiteVersion,
+  NEXT_VERSION_FIELD,
   OFFSET_POLICY,
   type OffsetOption,
 } from '../../protocol/lite-topic.ts'
@@ -48,6 +49,8 @@ const LEAVE_MS = 1_000
 const PATIENCE_MS = 1_000
 /** Pause before a broker that has missed a change gets the whole set. */
 const CATCH_UP_MS = 1_000
+/** It changes nothing, and its response offers a version. */
+const EMPTY_ADD: Change = { action: 'PARTIAL_ADD', names: [] }
 
 export class LiteSubscription {
   readonly topic: string
@@ -61,6 +64,8 @@ export class LiteSubscription {
   readonly #brokers = new Map<string, SubscribedBroker>()
   #brokerNames: ReadonlySet<string> = new Set()
   readonly #catchUpTask: PeriodicTask
+  /** Whether the last response of each broker has offered a version, as in an exclusive group. */
+  readonly #hasOffered = new Map<string, boolean>()
   /** A member of a wildcard group never has any, and gets all. */
   #hasHadNames = false
   /** The response code with which the last change has failed. Its caller has reported that. */
@@ -128,7 +133,7 @@ export class LiteSubscription {
       if (start !== undefined && this.#brokerNames.size === 0) {
         throw new ClientError('CLIENT_TOPIC_NOT_FOUND', `no broker has the topic ${this.topic}`)
       }
-      const version = this.#brokerNames.size > 1 ? nextLiteVersion() : undefined
+      const version = this.#sharedVersion()
       // Their messages may arrive before the response.
       for (const name of added) this.#names.add(name)
       try {
@@ -152,8 +157,14 @@ export class LiteSubscription {
   }
 
   /** Another member of an exclusive group has taken a name. @returns whether this one had it */
-  evict(name: string): boolean {
-    return this.#forget([name]).length > 0
+  evict(name: string, brokerName = ''): boolean {
+    const broker = this.#brokers.get(brokerName)
+    if (this.#isClosed || broker?.isAdding(name) !== true) return this.#forget([name]).length > 0
+    // The add may undo that. If it does not, the broker repeats the notice when it gets the set.
+    broker.sync().catch((error: unknown) => {
+      this.#options.instance.log.failed('lite', 'repetition of lite subscriptions failed', error)
+    })
+    return false
   }
 
   /** Ends the subscriptions. At a broker that does not respond, they lapse. */
@@ -178,7 +189,9 @@ export class LiteSubscription {
   #brokerOf(name: string): SubscribedBroker {
     const broker =
       this.#brokers.get(name) ??
-      new SubscribedBroker(name, this.#names, (change) => this.#send(name, change))
+      new SubscribedBroker(name, this.#names, async (change) => {
+        await this.#send(name, change)
+      })
     this.#brokers.set(name, broker)
     return broker
   }
@@ -201,6 +214,32 @@ export class LiteSubscription {
       if (knownCode !== undefined && this.#rejectedCode === knownCode) return
       this.#options.instance.log.failed('lite', 'unsubscribing from lite topics failed', error)
     })
+  }
+
+  /** Gets the version of one add when its first request needs it, or when a broker has returned. */
+  #sharedVersion(): Change['version'] {
+    let version: Promise<number | undefined> | undefined
+    return () => {
+      version ??= this.#askForVersion().then((result) => {
+        if (result === undefined) version = undefined
+        return result
+      })
+      return version
+    }
+  }
+
+  async #askForVersion(): Promise<number | undefined> {
+    const assigned = this.#assigned
+    const isUnordered = this.#hasOffered.size > 0 && !this.#hasOffered.values().some(Boolean)
+    if (this.#brokers.size < 2 || isUnordered) return undefined
+    const responding = assigned.filter(({ isSilent }) => !isSilent)
+    const offers: (number | undefined)[] = []
+    const ask = async ({ name }: SubscribedBroker) => {
+      offers.push(await this.#send(name, EMPTY_ADD))
+    }
+    // The add meets the same failures, and reports them.
+    await Promise.allSettled([this.#askAll(responding.length > 0 ? responding : assigned, ask)])
+    return versionOf(offers)
   }
 
   #syncAll(brokers: readonly SubscribedBroker[]): Promise<void> {
@@ -257,7 +296,10 @@ export class LiteSubscription {
     return true
   }
 
-  async #send(brokerName: string, { action, names, start, version }: Change): Promise<void> {
+  /** @returns the version that the broker offers for the next add */
+  async #send(brokerName: string, given: Change): Promise<number | undefined> {
+    const { action, names, start } = given
+    const version = await given.version?.()
     const { group, instance, topic } = this.#options
     const { clientId } = instance
     const liteTopicSet = [...names]
@@ -265,7 +307,10 @@ export class LiteSubscription {
     const body = encodeBody(LiteSubscriptionBody, { subscriptionSet: [change] })
     const request = createRequest(RequestCode.LITE_SUBSCRIPTION_CTL, { body })
     try {
-      await askMaster(instance, { brokerName, topic }, request)
+      const { extFields } = await askMaster(instance, { brokerName, topic }, request)
+      const offer = extFields.get(NEXT_VERSION_FIELD)
+      this.#hasOffered.set(brokerName, offer !== undefined)
+      return offer === undefined ? undefined : Number(offer)
     } catch (error) {
       if (isSilence(error)) this.#catchUpTask.trigger()
       throw error

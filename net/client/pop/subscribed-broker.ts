@@ -8,7 +8,8 @@ export interface Change {
   readonly action: (typeof LITE_ACTIONS)[number]
   readonly names: readonly string[]
   readonly start?: OffsetOption | undefined
-  readonly version?: number | undefined
+  /** Of an add. All brokers get the same one, also those that get the add later. */
+  readonly version?: (() => Promise<number | undefined>) | undefined
 }
 
 /** Whether a broker is away or hangs, and may thus have missed a request. */
@@ -28,8 +29,9 @@ export class SubscribedBroker {
   /** The failure of the last request, if that got no response. */
   #silence: unknown
   /** The adds that it has missed. The whole set would evict nobody. */
-  readonly #missed = new Set<string>()
-  #missedVersion: number | undefined
+  readonly #missed = new Map<string, Change['version']>()
+  /** The adds to which it has not responded yet. */
+  readonly #adds = new Set<Change>()
   #syncing: Promise<void> | undefined
 
   /** @param names the consumer's set */
@@ -43,11 +45,17 @@ export class SubscribedBroker {
     return this.#silence !== undefined
   }
 
+  /** Whether its notices about a name may concern an earlier subscription. */
+  isAdding(name: string): boolean {
+    return this.#missed.has(name) || this.#adds.values().some(({ names }) => names.includes(name))
+  }
+
   /**
    * @param insists whether a silent broker is tried too. Otherwise only {@link sync} tries it
    * @throws {ClientError} as any request
    */
   tell(change: Change, insists: boolean): Promise<void> {
+    if (change.action === 'PARTIAL_ADD') this.#adds.add(change)
     return this.#requests.run(async () => {
       try {
         if (this.isSilent && !insists) throw this.#silence
@@ -55,6 +63,8 @@ export class SubscribedBroker {
       } catch (error) {
         if (isSilence(error)) this.miss(change)
         throw error
+      } finally {
+        this.#adds.delete(change)
       }
     })
   }
@@ -75,23 +85,24 @@ export class SubscribedBroker {
   /** Notes a change that it does not get. */
   miss({ action, names, version }: Change): void {
     if (action !== 'PARTIAL_ADD') return
-    for (const name of names) this.#missed.add(name)
+    for (const name of names) this.#missed.set(name, version)
     // The broker may never return.
     if (this.#missed.size > 2 * this.#names.size) {
-      for (const name of this.#missed) if (!this.#names.has(name)) this.#missed.delete(name)
+      for (const name of this.#missed.keys()) if (!this.#names.has(name)) this.#missed.delete(name)
     }
-    this.#missedVersion = version
   }
 
   async #repeatMissed(): Promise<void> {
-    const names = [...this.#missed].filter((name) => this.#names.has(name))
-    const change = { action: 'PARTIAL_ADD', names, version: this.#missedVersion } as const
-    this.#missed.clear()
-    if (names.length === 0) return
-    await this.#request(change).catch((error: unknown) => {
-      if (isSilence(error)) this.miss(change)
-      throw error
-    })
+    const byVersion = Map.groupBy(this.#missed.keys(), (name) => this.#missed.get(name))
+    for (const [version, missed] of byVersion) {
+      const names = missed.filter((name) => this.#names.has(name))
+      try {
+        if (names.length > 0) await this.#request({ action: 'PARTIAL_ADD', names, version })
+      } finally {
+        const ended = missed.filter((name) => this.#missed.get(name) === version)
+        if (names.length === 0 || !this.isSilent) for (const name of ended) this.#missed.delete(name)
+      }
+    }
   }
 
   async #request(change: Change): Promise<void> {

@@ -1,13 +1,18 @@
 /**
  * SyncLiteSubscription. Clients send it to one address, and any broker of the parent topic may have
- * a name. So each of them gets the call.
+ * a name. So each of them gets the call. An add in an exclusive group first goes round without its
+ * names, which changes nothing: the responses give it its version, and show whether its home responds.
  */
 
-import { LITE_ACTIONS, nextLiteVersion, type OffsetOption } from '../../protocol/lite-topic.ts'
+import { javaHash } from '../../../engine/format/java-hash.ts'
+import { homeOf } from '../../protocol/group-homes.ts'
+import { needsHome, versionOf } from '../../protocol/lite-rules.ts'
+import { LITE_ACTIONS, type OffsetOption } from '../../protocol/lite-topic.ts'
 import { traitsOf } from '../clients/client-traits.ts'
 import type { Clients, Origin } from '../clients/clients.ts'
 import type { OfGroup } from '../delivery/requests.ts'
 import { noteOf } from '../forwarding/link.ts'
+import { notForwarded } from '../forwarding/links.ts'
 import { LATE } from '../forwarding/missed-changes.ts'
 import { TIMEOUT_MS } from '../forwarding/spread-clients.ts'
 import { nameOf } from '../protocol/messages.ts'
@@ -35,39 +40,144 @@ export async function syncLiteSubscription(
   request: SyncRequest,
 ): Promise<object> {
   if (isSplit(context, request)) request.liteTopicSet = [request.liteTopicSet.join('')]
-  const isForwarded = noteOf(context.call) !== undefined
-  if (!isForwarded) request.version = nextLiteVersion()
-  const own = await subscribeHere(parts, context, request)
-  if (own === OK && isForwarded) nextLiteVersion(request.version ?? 0)
-  if (isRejection(own) || isForwarded) return { status: own }
-  const { statuses, missedBy } = await subscribeElsewhere(parts, context, request)
-  // A start that is applied later could skip messages.
-  const isLost = ({ code }: Status) =>
-    code === Code.HA_NOT_AVAILABLE && request.offsetOption !== null
-  const failure = statuses.find((one) => isRejection(one) || isLost(one))
-  const status = failure ?? statuses.find(({ code }) => code === Code.OK) ?? own
-  if (status.code === Code.OK && isPartial(request)) {
-    const late = { ...request, offsetOption: null }
-    for (const name of missedBy) parts.missedChanges.add(name, context.call, late)
+  if (noteOf(context.call) !== undefined) {
+    return { status: await subscribeHere(parts, context, request) }
   }
-  return { status }
+  request.version = null
+  const others = new OtherBrokers(parts, context, request)
+  const obstacle = actionOf(request) === 'PARTIAL_ADD' && (await giveVersion(parts, context, request, others))
+  if (obstacle) return { status: obstacle }
+  const own = await subscribeHere(parts, context, request)
+  if (isRejection(own)) return { status: own }
+  const statuses = await others.ask(request)
+  const failure = await others.failure(request.version !== null)
+  if (failure !== undefined) return { status: failure }
+  if (![own, ...statuses].some(({ code }) => code === Code.OK)) return { status: own }
+  if (actionOf(request).startsWith('PARTIAL')) others.followUp()
+  return { status: OK }
+}
+
+/** Gives an add its version, if its group is exclusive. @returns why it cannot succeed */
+async function giveVersion(
+  parts: ServiceParts,
+  context: CallContext,
+  request: SyncRequest,
+  others: OtherBrokers,
+): Promise<Status | undefined> {
+  const { action, group, topic } = request
+  const empty = { action, group, topic, liteTopicSet: [], offsetOption: null, version: null }
+  const own = await subscribeHere(parts, context, empty)
+  if (isRejection(own)) return own
+  const isShared = own === OK
+  if (isShared) return undefined
+  const statuses = [own, ...(await others.ask(empty))]
+  request.version = versionOf(statuses.map(({ message }) => Number(message))) ?? null
+  return others.failure(request.version !== null)
+}
+
+/** The other brokers of one call's topic, and what has become of the call at each. */
+class OtherBrokers {
+  readonly #parts: ServiceParts
+  readonly #context: CallContext
+  readonly #request: SyncRequest
+  /** Undefined until the route is known. Brokers that have missed the call leave it. */
+  #reached: Set<string> | undefined
+  #homes: readonly (string | undefined)[] = []
+  readonly #missed = new Set<string>()
+  /** Those of the missed that may run, with the reason. */
+  readonly #silences = new Map<string, Status>()
+  #rejection: Status | undefined
+
+  constructor(parts: ServiceParts, context: CallContext, request: SyncRequest) {
+    this.#parts = parts
+    this.#context = context
+    this.#request = request
+  }
+
+  /** @returns the responses of those that have missed nothing so far */
+  async ask(request: SyncRequest): Promise<Status[]> {
+    this.#reached ??= await this.#find()
+    const statuses: Status[] = []
+    const asked = [...this.#reached].map(async (name) => {
+      const status = await this.#askOne(name, request)
+      if (status !== undefined && status.code !== Code.HA_NOT_AVAILABLE) {
+        if (isRejection(status)) this.#rejection ??= status
+        return void statuses.push(status)
+      }
+      this.#reached!.delete(name)
+      this.#missed.add(name)
+      if (status !== undefined) this.#silences.set(name, status)
+    })
+    await Promise.all(asked)
+    return statuses
+  }
+
+  /** Why the call cannot succeed, by the responses so far. */
+  async failure(isExclusive: boolean): Promise<Status | undefined> {
+    if (this.#rejection !== undefined) return this.#rejection
+    const { cluster } = this.#parts.broker
+    const isEnding = needsHome(actionOf(this.#request), isExclusive)
+    for (const [name, status] of this.#silences) {
+      // A start that is applied later could skip messages.
+      if (this.#request.offsetOption !== null) return status
+      // The next master of a group begins without subscriptions.
+      if (isEnding && this.#homes.includes(name) && (await cluster.masterOf(name))) return status
+    }
+    return undefined
+  }
+
+  /** Lets the brokers that have missed the change have it later. */
+  followUp(): void {
+    const late = { ...this.#request, offsetOption: null }
+    for (const name of this.#missed) this.#parts.missedChanges.add(name, this.#context.call, late)
+  }
+
+  async #find(): Promise<Set<string>> {
+    const { broker } = this.#parts
+    const { cluster } = broker
+    const { group, liteTopicSet, topic } = this.#request
+    const names = { topic: nameOf(topic), plainTopic: topic?.name ?? '', group: nameOf(group) }
+    const { absentNames = [], brokers, homes = [] } = await broker.route(this.#context.caller, names)
+    if (!this.#isRepetition) {
+      this.#homes = liteTopicSet.map((name) => homeOf(homes, javaHash(name))?.broker.name)
+    }
+    const reached = new Set(brokers.map(({ name }) => name)).difference(new Set(absentNames))
+    if (cluster.isLeading()) reached.delete(cluster.ownName)
+    for (const name of absentNames) this.#missed.add(name)
+    return reached
+  }
+
+  get #isRepetition(): boolean {
+    return !actionOf(this.#request).startsWith('PARTIAL')
+  }
+
+  /** @returns undefined from a broker that serves no gRPC */
+  async #askOne(name: string, request: SyncRequest): Promise<Status | undefined> {
+    const { links, missedChanges } = this.#parts
+    const mayFollow =
+      !this.#isRepetition && this.#request.offsetOption === null && !this.#homes.includes(name)
+    if (!mayFollow) await missedChanges.catchUp(name)
+    if (missedChanges.has(name)) return notForwarded(name, 'it has missed earlier changes').status
+    return (await links.ask(name, this.#context.call, request, { timeoutMs: TIMEOUT_MS }))?.status
+  }
 }
 
 function isRejection({ code }: Status): boolean {
   return code !== Code.OK && !ABSTENTIONS.includes(code)
 }
 
-function isPartial({ action }: SyncRequest): boolean {
-  return LITE_ACTIONS[action]?.startsWith('PARTIAL') === true
+function actionOf({ action }: SyncRequest): string {
+  return LITE_ACTIONS[action] ?? String(action)
 }
 
+/** The response has no field for the offer of a version, so that is the message of its status. */
 async function subscribeHere(
   { broker, clients }: ServiceParts,
   { address, call, caller, clientId }: CallContext,
   request: SyncRequest,
 ): Promise<Status> {
   const change = {
-    action: LITE_ACTIONS[request.action] ?? String(request.action),
+    action: actionOf(request),
     clientId,
     group: nameOf(request.group),
     topic: nameOf(request.topic),
@@ -76,48 +186,18 @@ async function subscribeHere(
     version: request.version ?? undefined,
   }
   const notifier = notifierOf(clients, { address, caller, clientId })
+  const arrival = noteOf(call) === LATE ? 'late' : 'repeatedly'
   try {
-    await broker.subscribeLite(
-      caller,
-      change,
-      notifier,
-      noteOf(call) === LATE ? 'late' : 'repeatedly',
-    )
-    return OK
+    const version = await broker.subscribeLite(caller, change, notifier, arrival)
+    return version === undefined ? OK : { code: Code.OK, message: String(version) }
   } catch (error) {
     return broker.statusOf(error)
   }
 }
 
-/** @returns the responses, and the names of the brokers that have not got the change */
-async function subscribeElsewhere(
-  { broker, links, missedChanges }: ServiceParts,
-  { call, caller }: CallContext,
-  request: SyncRequest,
-): Promise<{ statuses: Status[]; missedBy: string[] }> {
-  const { cluster } = broker
-  const { group, topic } = request
-  const names = { topic: nameOf(topic), plainTopic: topic?.name ?? '', group: nameOf(group) }
-  const { absentNames = [], brokers } = await broker.route(caller, names)
-  const others = brokers.filter(
-    ({ name }) => !absentNames.includes(name) && (name !== cluster.ownName || !cluster.isLeading()),
-  )
-  const mayFollow = isPartial(request) && request.offsetOption === null
-  const statuses: Status[] = []
-  const missedBy = [...absentNames]
-  const asked = others.map(async ({ name }) => {
-    if (mayFollow && missedChanges.has(name)) return void missedBy.push(name)
-    const response = await links.ask(name, call, request, { timeoutMs: TIMEOUT_MS })
-    if (response !== undefined) statuses.push(response.status)
-    const isMissed = response === undefined || response.status.code === Code.HA_NOT_AVAILABLE
-    if (isMissed) missedBy.push(name)
-  })
-  await Promise.all(asked)
-  return { statuses, missedBy }
-}
-
-function isSplit({ call }: CallContext, { action, liteTopicSet }: SyncRequest): boolean {
-  if (LITE_ACTIONS[action] !== 'PARTIAL_ADD' || liteTopicSet.length < 2) return false
+function isSplit({ call }: CallContext, request: SyncRequest): boolean {
+  const { liteTopicSet } = request
+  if (actionOf(request) !== 'PARTIAL_ADD' || liteTopicSet.length < 2) return false
   const { splitsLiteTopic } = traitsOf(call.language, call.clientVersion)
   return splitsLiteTopic && liteTopicSet.every(({ length }) => length === 1)
 }

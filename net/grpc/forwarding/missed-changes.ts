@@ -6,6 +6,7 @@ import { describeError } from '../../../engine/base/errors.ts'
 import type { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import { performance, sleep } from '../../../engine/base/real-timers.ts'
 import { KIB, MIB } from '../../../engine/base/units.ts'
+import { within } from '../../../engine/base/within.ts'
 import { Code, type Status } from '../protocol/status.ts'
 import type { Call } from '../transport/call.ts'
 import { decodeResponse, encodeRequest, type Links } from './links.ts'
@@ -14,7 +15,7 @@ import { TIMEOUT_MS } from './spread-clients.ts'
 /** The note of such a change. */
 export const LATE = 'late'
 const RETRY_MS = 250
-/** By then, an evicted client has usually given up its name. */
+/** By then, an evicted client has usually given up its name. It is below `ORDERED_MS`. */
 const KEPT_MS = 120_000
 /** Of all brokers. */
 const BYTES_MAX = 16 * MIB
@@ -33,6 +34,8 @@ export class MissedChanges {
   readonly #log: LimitedLogger
   /** By the name of the broker. The oldest change comes first. */
   readonly #queues = new Map<string, Set<Change>>()
+  /** Each ends with the queue of that broker. */
+  readonly #deliveries = new Map<string, Promise<void>>()
   #bytes = 0
   #isClosed = false
 
@@ -46,7 +49,14 @@ export class MissedChanges {
     return this.#queues.has(brokerName)
   }
 
+  /** Waits a moment for a broker that has just returned to get its changes. */
+  async catchUp(brokerName: string): Promise<void> {
+    const delivery = this.#deliveries.get(brokerName)
+    if (delivery !== undefined) await within(3 * RETRY_MS, delivery)
+  }
+
   add(brokerName: string, call: Call, request: object): void {
+    if (this.#isClosed) return
     if (this.#bytes >= BYTES_MAX) {
       const rest = 'it gets further ones when their clients repeat them'
       this.#log.warn('missed', `${brokerName} has missed too many lite subscriptions: ${rest}`)
@@ -58,7 +68,7 @@ export class MissedChanges {
     queue.add({ call, message, untilMs: performance.now() + KEPT_MS })
     this.#bytes += CHANGE_BYTES + message.length
     this.#queues.set(brokerName, queue)
-    if (known === undefined) void this.#deliverAll(brokerName, queue)
+    if (known === undefined) this.#deliveries.set(brokerName, this.#deliverAll(brokerName, queue))
   }
 
   close(): void {
@@ -75,6 +85,7 @@ export class MissedChanges {
       this.#bytes -= CHANGE_BYTES + change.message.length
     }
     this.#queues.delete(brokerName)
+    this.#deliveries.delete(brokerName)
   }
 
   /** @returns false if another attempt may succeed. The links log the reason. */

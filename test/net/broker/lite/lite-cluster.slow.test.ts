@@ -4,8 +4,15 @@
  */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
+import { javaHash } from '../../../../engine/format/java-hash.ts'
+import { Durability } from '../../../../net/broker/base/durability.ts'
+import { LiteConsumers } from '../../../../net/broker/lite/lite-consumers.ts'
 import { WILDCARD_NAMES_MAX } from '../../../../net/broker/lite/ready-set.ts'
+import { SimpleConsumer, silentLogger } from '../../../../net/client/index.ts'
+import { NameServer } from '../../../../net/namesrv/index.ts'
+import { jumpHash } from '../../../../net/protocol/jump-hash.ts'
+import { PAUSE_MS } from '../../../../net/protocol/lite-rules.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { ResponseCode } from '../../../../net/protocol/response-code.ts'
 import { freePort } from '../../../../scripts/java/free-ports.ts'
@@ -14,6 +21,7 @@ import { BrokerPair } from '../../../helpers/broker-pair.ts'
 import type { Fields } from '../../../helpers/request-of.ts'
 import { RunningStandalone, sendFields } from '../../../helpers/running-standalone.ts'
 import { SecuredBroker } from '../../../helpers/secured-broker.ts'
+import { TestClock } from '../../../helpers/test-clock.ts'
 import { openChats } from '../../client/lite-scenarios.ts'
 import { createTopic } from '../../grpc/broker-setup.ts'
 import { bodiesOf } from '../../grpc/grpc-client.ts'
@@ -78,18 +86,18 @@ test('a broker that has missed changes waits for the repetition', OPTIONS, async
     const { clientId } = member.client
     const fields = { parentTopic: chats.topic, group: chats.group, clientId, maxCount: 10 }
     const { body } = await b.ask(b.masterAddress, RequestCode.GET_LITE_CLIENT_INFO, fields)
-    return JSON.parse(String(body)).liteTopicSet.map((name: string) => name.split('$')[2])
+    return JSON.parse(String(body)).liteTopicSet.map((name: string) => name.split('$')[2]).sort()
   }
   await member.send(...namesUpTo(8))
   await member.subscribe('stays', 'leaves')
-  expect(await namesAtB()).toEqual(['stays', 'leaves'])
+  expect(await namesAtB()).toEqual(['leaves', 'stays'])
   await b.stop('master')
   expect(await member.sync('PARTIAL_REMOVE', ['leaves'])).toBe('OK')
   await member.subscribe('joins')
   await b.startMaster()
   expect(await namesAtB()).toEqual([])
   const namesAfterRepetition = () => member.sync('COMPLETE_ADD', ['stays', 'joins']).then(namesAtB)
-  await expect.poll(namesAfterRepetition, SOON).toEqual(['stays', 'joins'])
+  await expect.poll(namesAfterRepetition, SOON).toEqual(['joins', 'stays'])
 })
 
 test('an eviction outlasts a failover', OPTIONS, async () => {
@@ -144,14 +152,37 @@ test('a message is delivered only when the replicas have confirmed it', OPTIONS,
   await sent
 })
 
-test('a subscription at one address reaches all brokers, and evicts there', OPTIONS, async () => {
-  await using a = await RunningStandalone.start({ enableLmq: true, brokerName: 'a' })
-  const namesrvAddresses = [a.server.nameServerAddress]
-  await using b = await RunningStandalone.start({
-    enableLmq: true,
-    brokerName: 'b',
-    namesrvAddresses,
+test('remoting consumers wait for the replicas too', OPTIONS, async () => {
+  await using nameServer = await NameServer.start({ port: 0 })
+  const place = { names: ['one', 'two'], nameServer: nameServer.address }
+  await using replicas = await BrokerGroup.start(['enableLmq=true'], place)
+  const member = (await prepare(replicas))()
+  await member.send('ann:0')
+  await using consumer = await SimpleConsumer.start({
+    nameServers: [nameServer.address],
+    logger: silentLogger,
+    group: member.group,
+    parentTopic: topic,
+    liteTopics: ['ann'],
   })
+  const late = { code: ResponseCode.FLUSH_SLAVE_TIMEOUT, remark: 'not copied' }
+  using copies = vi.spyOn(Durability.prototype, 'whenProgressCopied').mockResolvedValue(late)
+  await expect(consumer.receive({ timeoutMs: 0 })).rejects.toThrow('not copied')
+  copies.mockReset()
+  const messages = await consumer.receive({ timeoutMs: SOON.timeout })
+  expect(messages).toMatchObject([{ liteTopic: 'ann', reconsumeTimes: 0 }])
+  copies.mockResolvedValue(late)
+  await expect(consumer.extend(messages, 60_000)).rejects.toThrow('not copied')
+  await expect(consumer.ack(messages)).rejects.toThrow('not copied')
+})
+
+/** Two brokers with an exclusive group, and a client at each. */
+async function openTwo(stack: AsyncDisposableStack) {
+  const a = stack.use(await RunningStandalone.start({ enableLmq: true, brokerName: 'a' }))
+  const namesrvAddresses = [a.server.nameServerAddress]
+  const b = stack.use(
+    await RunningStandalone.start({ enableLmq: true, brokerName: 'b', namesrvAddresses }),
+  )
   await b.server.broker.configure({ namesrvAddresses })
   for (const broker of [a, b]) {
     await createTopic(broker, 'LITE', { topic })
@@ -163,6 +194,52 @@ test('a subscription at one address reaches all brokers, and evicts there', OPTI
   for (const { client } of [one, other]) {
     await expect.poll(async () => (await client.route(topic)).messageQueues, SOON).toHaveLength(8)
   }
+  const nameAt = (at: number) =>
+    namesUpTo(20).find((name) => jumpHash(javaHash(name), 8) >> 2 === at)!
+  return { a, b, one, other, ofA: nameAt(0), ofB: nameAt(1) }
+}
+
+test('while a home does not respond, only changes of its names fail', OPTIONS, async () => {
+  await using stack = new AsyncDisposableStack()
+  const { a, b, one, ofA, ofB } = await openTwo(stack)
+  await one.subscribe(ofB)
+  const next = new LiteMember(a.server.grpcAddress, 'G', topic)
+  const { change } = LiteConsumers.prototype
+  const hang = Promise.withResolvers<undefined>()
+  using changes = vi.spyOn(LiteConsumers.prototype, 'change')
+  // Only forwarded calls reach b, and a has the first call of all.
+  changes.mockImplementation(function (this: LiteConsumers, ...given) {
+    return this === changes.mock.contexts[0] ? change.apply(this, given) : hang.promise
+  })
+  const [SILENT, OK] = ['HA_NOT_AVAILABLE', 'OK']
+  expect([
+    await next.sync('PARTIAL_ADD', [ofB]),
+    await one.sync('PARTIAL_REMOVE', [ofB]),
+    await next.sync('PARTIAL_ADD', [ofA]),
+    await next.sync('PARTIAL_REMOVE', [ofA]),
+    await next.sync('PARTIAL_ADD', [ofB]),
+  ]).toEqual([SILENT, SILENT, OK, OK, SILENT])
+  hang.resolve(undefined)
+  await b.server.broker.close()
+  await expect.poll(() => next.sync('PARTIAL_ADD', [ofB]), SOON).toBe(OK)
+})
+
+test('after a long pause, a broker among others waits for the repetition', OPTIONS, async () => {
+  using clock = new TestClock()
+  await using stack = new AsyncDisposableStack()
+  const { one, ofA } = await openTwo(stack)
+  await (await one.subscribe(ofA)).send(ofA)
+  await clock.skip(PAUSE_MS + 1)
+  expect(await one.drain()).toEqual([])
+  await clock.skip(2000)
+  expect(await one.drain()).toEqual([])
+  await one.sync('COMPLETE_ADD', [ofA])
+  expect(await one.drain()).toEqual([ofA])
+})
+
+test('a subscription at one address reaches all brokers, and evicts there', OPTIONS, async () => {
+  await using stack = new AsyncDisposableStack()
+  const { b, one, other } = await openTwo(stack)
   const drainBoth = (member: LiteMember) =>
     Promise.all(
       ['a', 'b'].map((name) =>

@@ -4,7 +4,7 @@
  */
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { lightNameOf } from '../../../../engine/format/light-names.ts'
-import { CONTEST_MS, CROSSING_MS } from '../../../../net/broker/lite/lite-group.ts'
+import { COPIES_MS, CROSSING_MS } from '../../../../net/protocol/lite-rules.ts'
 import { LATE } from '../../../../net/grpc/forwarding/missed-changes.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { ResponseCode } from '../../../../net/protocol/response-code.ts'
@@ -186,20 +186,32 @@ test.each(['1234', '4321', '2143', '3412', '1342'])(
     await Promise.all(order.split('').map((at) => forward(+at % 2 === 1 ? one : other, +at)))
     await one.send('ann:0')
     expect([await one.drain(), await other.drain()]).toEqual([[], ['ann:0']])
-    await clock.skip(2 * CONTEST_MS)
+    await clock.skip(2 * COPIES_MS)
     await lost.next('notifyUnsubscribeLiteCommand')
     await other.client.roundTrip()
     expect(won.responses).toEqual([])
   },
 )
 
+test('a subscription that was delayed evicts no later one', async () => {
+  const { one, other } = await prepare(EXCLUSIVE)
+  await forward(one, 9)
+  await clock.skip(2 * COPIES_MS)
+  await forward(other, 8)
+  await forward(other, 8, LATE)
+  await one.send('ann:0')
+  expect([await other.drain(), await one.drain()]).toEqual([[], ['ann:0']])
+  await (await other.subscribe('ann')).send('ann:1')
+  expect([await one.drain(), await other.drain()]).toEqual([[], ['ann:1']])
+})
+
 test('a late subscription evicts without a notice, and delivers once it is repeated', async () => {
   const { one, other } = await prepare(EXCLUSIVE)
   const stream = one.introduce()
   await stream.next('settings')
   await forward(one, 9)
-  await clock.skip(2 * CONTEST_MS)
-  await forward(other, 1, LATE)
+  await clock.skip(2 * COPIES_MS)
+  await forward(other, 10, LATE)
   await one.send('ann:0')
   await clock.skip(CROSSING_MS + 1000)
   await one.sync('COMPLETE_ADD', ['ann'])
@@ -548,6 +560,15 @@ test('after a restart, a client gets only the names that it has subscribed to si
   expect(await (await one.subscribe('cy')).drain()).toEqual(['cy:0'])
   await one.sync('COMPLETE_ADD', ['bo', 'cy'])
   expect(await one.drain()).toEqual(['bo:1'])
+})
+
+test('a response that an earlier master has made comes again for its attempt id', async () => {
+  const before = await restarted()
+  await (await before.one.subscribe('ann')).send('ann:1')
+  expect(await before.one.take({ attemptId: 'lost' })).toHaveLength(1)
+  const [one] = await before.restart()
+  await one.sync('COMPLETE_ADD', ['ann'])
+  expect(await one.drain({ attemptId: 'lost' })).toEqual(['ann:1'])
 })
 
 test('an unsubscription before the first repetition starts over too, once', async () => {
