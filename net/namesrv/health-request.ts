@@ -75,7 +75,10 @@ export function incompleteGroups(context: NameServerContext): string {
 export function departures({ forgottenMasters, masterLeftMs, seen }: NameServerContext): string {
   const nowMs = performance.now()
   const absentMs = new Map([...masterLeftMs].map(([name, ms]) => [name, Math.floor(nowMs - ms)]))
-  return encodeBody(Departures, { absentMs, forgotten: [...seen.forgotten, ...forgottenMasters] }).toString()
+  return encodeBody(Departures, {
+    absentMs,
+    forgotten: [...seen.forgotten, ...forgottenMasters],
+  }).toString()
 }
 
 /** FORGET_MISSING_BROKERS: those of one name were removed on purpose. */

@@ -24,7 +24,7 @@
 export const CROSSING_MS = 5_000
 /** A relayed add may arrive again for so long, through another address of its client. */
 export const COPIES_MS = 1_000
-/** After a longer pause, name servers may have dropped the broker, so that it has missed changes. */
+/** After a longer pause, name servers may have dropped the broker, so that it missed changes. */
 export const PAUSE_MS = 5_000
 /** The requests that have waited for the end of a pause arrive within this time. */
 const BACKLOG_MS = 1_000
@@ -236,7 +236,12 @@ export class Subscriptions<Link> {
 
   restore(client: Subscriber<Link>, names: readonly string[]): void {
     for (const name of names) {
-      this.#link(client, name, { version: 0, orderedUntilMs: 0, addedMs: undefined, isCurrent: true })
+      this.#link(client, name, {
+        version: 0,
+        orderedUntilMs: 0,
+        addedMs: undefined,
+        isCurrent: true,
+      })
     }
   }
 
@@ -266,7 +271,7 @@ export class Subscriptions<Link> {
     }
   }
 
-  /** A copy of an add moves no offset: behind several addresses, a request arrives several times. */
+  /** A copy of an add moves no offset: behind several addresses, a request arrives repeatedly. */
   #add(
     client: Subscriber<Link>,
     name: string,
@@ -316,7 +321,12 @@ export class Subscriptions<Link> {
   }
 
   /** @param sinceMs from when another add of the client may be on its way */
-  #notify(client: Subscriber<Link>, name: string, sinceMs: number | undefined, nowMs: number): void {
+  #notify(
+    client: Subscriber<Link>,
+    name: string,
+    sinceMs: number | undefined,
+    nowMs: number,
+  ): void {
     const dueMs = client.isRelayed && sinceMs !== undefined ? sinceMs + COPIES_MS : nowMs
     if (dueMs > nowMs) client.notices.set(name, dueMs)
     else this.#effects.onEvicted(client.link, name)

@@ -148,7 +148,8 @@ function differencesOf(group: ConsumerGroupInfo): Differences {
     const subscribers = byTopic.get(topic)!
     const first = subscribers[0]!
     // Each member may have a topic of its own, and every heartbeat leads here.
-    const mayLack = differences.ofTopics === undefined && subscribers.some((one) => sharing.has(one))
+    const mayLack =
+      differences.ofTopics === undefined && subscribers.some((one) => sharing.has(one))
     for (const other of mayLack ? kinds : subscribers) {
       const key = other.filterKeys.get(topic)
       const field = key === undefined ? 'ofTopics' : 'ofFilters'

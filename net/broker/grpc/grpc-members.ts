@@ -103,7 +103,7 @@ export async function subscribeLite(
   }
   const lite = parts.lite()
   if (lite === undefined) throw notLeading()
-  return await lite.change(change, onEvicted, arrival)
+  return lite.change(change, onEvicted, arrival)
 }
 
 /** A consumer of the wrong kind for its group would wait without an error. */

@@ -146,7 +146,7 @@ export class GrpcRoutes {
     }
   }
 
-  /** @param hasKeys whether a producer asks for sharding keys, which a topic of any type may have */
+  /** @param hasKeys whether a producer asks for sharding keys, which any topic may have */
   async layoutOf(topic: string, hasKeys = false): Promise<Layout> {
     const isOrdered = hasKeys || hasGroups(kindOf(this.#parts.topics.find(topic)))
     const existing = await this.#placedBrokers(topic, isOrdered)
@@ -332,7 +332,10 @@ export class GrpcRoutes {
       this.#places.set(address, { ...port, host: parseAddress(address).host })
       return port
     } catch (error) {
-      this.#log.warn(address, `${address} has not told its ports and layout: ${describeError(error)}`)
+      this.#log.warn(
+        address,
+        `${address} has not told its ports and layout: ${describeError(error)}`,
+      )
       // The next route asks again.
       if (last === undefined) this.#ports.get(asked.topic)?.delete(address)
       return last

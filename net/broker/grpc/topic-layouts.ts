@@ -1,6 +1,6 @@
 /**
- * The other brokers of each topic with ordered messages, in `agena/topic-layouts.json`. Name servers
- * list only the brokers that run. This table applies the rules of `group-homes.ts`.
+ * The other brokers of each topic with ordered messages, in `agena/topic-layouts.json`. Name
+ * servers list only the brokers that run. This table applies the rules of `group-homes.ts`.
  */
 import { join } from 'node:path'
 import { performance, systemClock } from '../../../engine/base/real-timers.ts'

@@ -130,8 +130,13 @@ export class LiteConsumers implements Capability {
   ): Promise<number | undefined> {
     const { durability, evictions, light, member } = this.#parts
     const { action, offsetOption } = change
-    if (action === 'COMPLETE_REMOVE') return void this.leave(change.group, change.clientId)
-    const { isExclusive, quota } = liteRulesOf(checkBinding(this.#parts, change.group, change.topic))
+    if (action === 'COMPLETE_REMOVE') {
+      this.leave(change.group, change.clientId)
+      return undefined
+    }
+    const { isExclusive, quota } = liteRulesOf(
+      checkBinding(this.#parts, change.group, change.topic),
+    )
     const names = namesOf(change)
     const offsets = new Map<string, number | undefined>()
     if (action === 'PARTIAL_ADD' && offsetOption !== undefined) {

@@ -1,6 +1,6 @@
 /**
- * The clients of one group, and the lite topics that are ready for each. `lite-rules.ts` decides who
- * has a name. Names are those of the light queues, `%LMQ%$parent$name`.
+ * The clients of one group, and the lite topics that are ready for each. `lite-rules.ts` decides
+ * who has a name. Names are those of the light queues, `%LMQ%$parent$name`.
  */
 import { performance } from '../../../engine/base/real-timers.ts'
 import { liteTopicOf } from '../../../engine/format/light-names.ts'

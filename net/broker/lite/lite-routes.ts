@@ -79,7 +79,11 @@ async function change(
   return createResponse(request, ResponseCode.SUCCESS, { extFields })
 }
 
-function notifierOf(connection: Connection, bname: string, { clientId, group }: LiteSubscriptionChange) {
+function notifierOf(
+  connection: Connection,
+  bname: string,
+  { clientId, group }: LiteSubscriptionChange,
+) {
   return (liteTopic: string): void => {
     if (!connection.callable) return
     const header = { liteTopic, consumerGroup: group, clientId, bname }

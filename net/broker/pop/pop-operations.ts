@@ -54,9 +54,9 @@ export interface PopOperations {
   deadLetter(handle: PopHandle): Promise<boolean>
 
   /**
-   * Resolves when a failover would keep the deliveries as they are now. Responses about orderly ones
-   * wait for that. A new master that lacked a delivery would hand its messages out a second time
-   * while they are being consumed. One that lacked an acknowledgement would keep the queue locked.
+   * Resolves when a failover would keep the deliveries as they are now. Responses about orderly
+   * ones wait for that. A new master that lacked a delivery would hand its messages out again while
+   * they are being consumed. One that lacked an acknowledgement would keep the queue locked.
    * @returns undefined when there is nothing to wait for
    */
   whenReplicated(isOrderly: boolean): Promise<void> | undefined

@@ -138,7 +138,11 @@ export class PullAdmission {
     const { expressionType, subString } = subscription
     if (!isTagType(expressionType)) {
       if (subscription === newest) return this.#propertyFilter(pull, subscription)
-      return this.#ownFilters.get(expressionType, subString, this.#parts.config.enablePropertyFilter)
+      return this.#ownFilters.get(
+        expressionType,
+        subString,
+        this.#parts.config.enablePropertyFilter,
+      )
     }
     let known = this.#tagFilters.get(subscription)
     if (known === undefined) {
@@ -167,9 +171,9 @@ export class PullAdmission {
   }
 
   /**
-   * A clustering member gets what it has subscribed to, whoever else joins. As in RocketMQ, it also gets the
-   * messages of the group's newest subscription, so a wider filter applies from the start of its
-   * rollout.
+   * A clustering member gets what it has subscribed to, whoever else joins. As in RocketMQ, it also
+   * gets the messages of the group's newest subscription, so a wider filter applies from the start
+   * of its rollout.
    */
   #eitherFilter(own: SubscriptionData, newest: SubscriptionData): EitherFilter {
     const isEnabled = this.#parts.config.enablePropertyFilter

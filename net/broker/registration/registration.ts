@@ -31,7 +31,7 @@ export interface RegistrationParts extends RegistrationSource {
   readonly logger: Logger
   /** Called with the addresses of the master, if a name server knows one. @default ignored */
   readonly onMaster?: (addresses: MasterAddresses) => void
-  /** Called when an operator has forgotten a broker. The name server waits for it. @default ignored */
+  /** Called when a broker was forgotten. The name server waits for it. @default ignored */
   readonly onForgotten?: () => Promise<void>
 }
 

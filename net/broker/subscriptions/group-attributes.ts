@@ -1,7 +1,7 @@
 /** The attributes that a group may have (SubscriptionGroupAttributes), and Agena's `broadcast`. */
 
-import type { LiteRules } from '../../protocol/lite-rules.ts'
 import { isLightName } from '../../../engine/format/light-names.ts'
+import type { LiteRules } from '../../protocol/lite-rules.ts'
 import type { SubscriptionGroupConfig } from '../../protocol/subscription-group.ts'
 import { LITE_PARENT_ATTRIBUTE } from '../../protocol/subscription-group.ts'
 import {

@@ -262,7 +262,15 @@ function entryOf(
   const isTemplate = template !== undefined
   const writeQueues = writeQueuesOf(topic, data)
   const readQueues = isTemplate ? [] : readQueuesOf(topic, data)
-  return { data, template, text, writeQueues, readQueues, isTemplate, isListed: Boolean(data.orderTopicConf) }
+  return {
+    data,
+    template,
+    text,
+    writeQueues,
+    readQueues,
+    isTemplate,
+    isListed: Boolean(data.orderTopicConf),
+  }
 }
 
 function hasBroker({ brokerDatas }: TopicRouteData, name: string): boolean {

@@ -100,7 +100,8 @@ export class SubscribedBroker {
         if (names.length > 0) await this.#request({ action: 'PARTIAL_ADD', names, version })
       } finally {
         const ended = missed.filter((name) => this.#missed.get(name) === version)
-        if (names.length === 0 || !this.isSilent) for (const name of ended) this.#missed.delete(name)
+        if (names.length === 0 || !this.isSilent)
+          for (const name of ended) this.#missed.delete(name)
       }
     }
   }

@@ -300,7 +300,8 @@ export class SendPipeline implements SendOwner {
     this.#hold(`${topic}#`, send, {
       reach: () => this.#homes.find(topic),
       isTransient: () => false,
-      proceed: (next) => this.#choose(next, this.#knownQueues(next) ?? this.#queuesFor(next, routed)),
+      proceed: (next) =>
+        this.#choose(next, this.#knownQueues(next) ?? this.#queuesFor(next, routed)),
     })
   }
 

@@ -58,7 +58,7 @@ export class TopicHomes {
     this.#instance = instance
   }
 
-  /** Whether a send can go on without {@link find}. @param routed the queues of the topic's route */
+  /** Whether a send can go on without {@link find}. @param routed the queues of the route */
   areKnown(topic: string, kind: HomeKind, routed: readonly MessageQueue[]): boolean {
     const known = this.#known.get(topic)
     if (known?.validUntilMs === undefined) return false
@@ -141,7 +141,9 @@ function withAbsent(
   const names = new Set(routed.map(({ brokerName }) => brokerName))
   const absent = told.filter(({ brokerName }) => !names.has(brokerName))
   if (absent.length === 0) return routed
-  return [...routed, ...absent].sort((left, right) => compareText(left.brokerName, right.brokerName))
+  return [...routed, ...absent].sort((left, right) =>
+    compareText(left.brokerName, right.brokerName),
+  )
 }
 
 function isUnsupported(error: unknown): boolean {

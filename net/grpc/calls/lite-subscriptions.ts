@@ -1,7 +1,7 @@
 /**
  * SyncLiteSubscription. Clients send it to one address, and any broker of the parent topic may have
  * a name. So each of them gets the call. An add in an exclusive group first goes round without its
- * names, which changes nothing: the responses give it its version, and show whether its home responds.
+ * names, which changes nothing: it gets its version, and learns whether its home responds.
  */
 
 import { javaHash } from '../../../engine/format/java-hash.ts'
@@ -45,7 +45,8 @@ export async function syncLiteSubscription(
   }
   request.version = null
   const others = new OtherBrokers(parts, context, request)
-  const obstacle = actionOf(request) === 'PARTIAL_ADD' && (await giveVersion(parts, context, request, others))
+  const obstacle =
+    actionOf(request) === 'PARTIAL_ADD' && (await giveVersion(parts, context, request, others))
   if (obstacle) return { status: obstacle }
   const own = await subscribeHere(parts, context, request)
   if (isRejection(own)) return { status: own }
@@ -137,7 +138,11 @@ class OtherBrokers {
     const { cluster } = broker
     const { group, liteTopicSet, topic } = this.#request
     const names = { topic: nameOf(topic), plainTopic: topic?.name ?? '', group: nameOf(group) }
-    const { absentNames = [], brokers, homes = [] } = await broker.route(this.#context.caller, names)
+    const {
+      absentNames = [],
+      brokers,
+      homes = [],
+    } = await broker.route(this.#context.caller, names)
     if (!this.#isRepetition) {
       this.#homes = liteTopicSet.map((name) => homeOf(homes, javaHash(name))?.broker.name)
     }

@@ -181,7 +181,9 @@ test('a lost master can be forgotten while its slave runs, until it returns', as
   const nameServer = b.server.nameServerAddress
   await using pair = new BrokerPair(nameServer)
   await pair.startMaster()
-  const master = { ask: (code: number, fields = {}, body?: Buffer) => pair.ask('master', code, fields, body) }
+  const master = {
+    ask: (code: number, fields = {}, body?: Buffer) => pair.ask('master', code, fields, body),
+  }
   for (const broker of [b, master]) await createTopic(broker, 'FIFO', { topic })
   await pair.startSlave()
   using client = new GrpcClient(b.server.grpcAddress)

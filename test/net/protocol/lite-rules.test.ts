@@ -1,9 +1,8 @@
 /**
- * Goal: a name is delivered only to a client that wants it, and always ends with its last subscriber.
+ * Goal: a name is delivered only to a client that wants it, and ends with its last subscriber.
  * Method: simulated brokers and clients apply the rules through seeded faults, with calls that
  * interleave. An oracle knows which adds have succeeded last. Each broker has a clock of its own.
  */
-import { deepEqual } from 'node:assert/strict'
 import { expect, test } from 'vitest'
 import {
   type Claim,
@@ -99,17 +98,24 @@ class Broker {
   change(client: Client, action: string, name: string, claim: Claim): void {
     const { nowMs, subscriptions } = this
     this.version = Math.max(this.version, claim.version ?? 0)
-    if (action === 'PARTIAL_ADD') subscriptions.add(this.#of(client), [name], this.#rules, claim, nowMs)
+    if (action === 'PARTIAL_ADD')
+      subscriptions.add(this.#of(client), [name], this.#rules, claim, nowMs)
     else subscriptions.remove(this.#of(client), name, this.#rules, nowMs)
   }
 
   repeat(client: Client): void {
     const { nowMs, subscriptions } = this
     for (const [name, version] of client.addsAt(this)) {
-      if (client.names.has(name)) this.change(client, 'PARTIAL_ADD', name, { version, isLate: false })
+      if (client.names.has(name))
+        this.change(client, 'PARTIAL_ADD', name, { version, isLate: false })
     }
     client.adds.delete(this)
-    const added = subscriptions.keepOnly(this.#of(client), new Set(client.names), this.#rules, nowMs)
+    const added = subscriptions.keepOnly(
+      this.#of(client),
+      new Set(client.names),
+      this.#rules,
+      nowMs,
+    )
     subscriptions.restore(this.#of(client), added)
   }
 
@@ -125,7 +131,9 @@ class Broker {
 type Call = Generator<void, boolean>
 
 class Cluster {
-  readonly clients = ['agena', 'java', 'node'].flatMap((kind) => [1, 2].map((at) => new Client(kind + at)))
+  readonly clients = ['agena', 'java', 'node'].flatMap((kind) =>
+    [1, 2].map((at) => new Client(kind + at)),
+  )
   readonly brokers: Broker[]
   /** The oracle: the clients whose adds have succeeded last, until one of them unsubscribes. */
   readonly latest = new Map<string, Client[]>()
@@ -180,7 +188,8 @@ class Cluster {
     if (isAdd) this.#lastAdd = { version, atMs: this.#nowMs }
     const succeeded = callers.filter((_, at) => next.value[at])
     if (isAdd && succeeded.length > 0) this.latest.set(name, succeeded)
-    if (!isAdd && callers.some((one) => this.latest.get(name)?.includes(one))) this.latest.delete(name)
+    if (!isAdd && callers.some((one) => this.latest.get(name)?.includes(one)))
+      this.latest.delete(name)
     // Agena's client asks about the notices that have crossed its add.
     for (const client of callers) if (!client.isRelayed) this.#repeat(client)
   }
@@ -204,13 +213,16 @@ class Cluster {
   }
 
   *#callOf(client: Client, action: string, name: string): Call {
-    const note = () => (action === 'PARTIAL_ADD' ? client.names.add(name) : client.names.delete(name))
+    const note = () =>
+      action === 'PARTIAL_ADD' ? client.names.add(name) : client.names.delete(name)
     if (!client.isRelayed) {
       note()
       return yield* this.#sendDirectly(client, action, name)
     }
     const entries = this.#shuffled(this.running).slice(0, client.key.startsWith('java') ? 2 : 1)
-    const results = yield* this.#interleave(entries.map((one) => this.#relay(one, client, action, name)))
+    const results = yield* this.#interleave(
+      entries.map((one) => this.#relay(one, client, action, name)),
+    )
     const isDone = results.every(Boolean)
     if (isDone) note()
     else client.unsure.add(name)
@@ -239,7 +251,8 @@ class Cluster {
     const version = yield* this.#takeVersion(action)
     if (isBlocked && isNumbered) return false
     for (const broker of this.#shuffled(this.brokers)) {
-      const change = (isLate: boolean) => () => broker.change(client, action, name, { version, isLate })
+      const change = (isLate: boolean) => () =>
+        broker.change(client, action, name, { version, isLate })
       const missed = entry.missed.getOrInsert(broker, [])
       const isSent = broker.state === 'paused' && !isNumbered && missed.length === 0
       if (isSent) broker.backlog.getOrInsert(entry, []).push(change(false))
@@ -286,11 +299,14 @@ function mayBeKept(cluster: Cluster, name: string): boolean {
 /** Agena's client gives back what it does not want. The others would acknowledge it. */
 function outdatedDeliveries(cluster: Cluster): string[] {
   return NAMES.filter((name) => cluster.homeOf(name).state === 'up').flatMap((name) => {
-    const latest = cluster.isExclusive && !mayBeKept(cluster, name) ? cluster.latest.get(name) : undefined
+    const latest =
+      cluster.isExclusive && !mayBeKept(cluster, name) ? cluster.latest.get(name) : undefined
     const isOutdated = (one: Client) =>
       latest?.includes(one) === false || !(one.names.has(name) || one.unsure.has(name))
     const consumers = cluster.homeOf(name).consumersOf(name)
-    return consumers.filter((one) => one.isRelayed && isOutdated(one)).map(({ key }) => `${name} to ${key}`)
+    return consumers
+      .filter((one) => one.isRelayed && isOutdated(one))
+      .map(({ key }) => `${name} to ${key}`)
   })
 }
 
@@ -320,7 +336,7 @@ function eventsOf(cluster: Cluster, story: () => string): Record<string, () => u
     Object.assign(up, { state, leftMs: up.nowMs })
     cluster.pass(ms)
   }
-  const check = () => deepEqual(outdatedDeliveries(cluster), [], story())
+  const check = () => expect(outdatedDeliveries(cluster), story()).toEqual([])
   const bringBack = () => away && cluster.bringBack(away, check)
   const restart = () => {
     cluster.mayHaveLostEvictions = true
@@ -329,8 +345,10 @@ function eventsOf(cluster: Cluster, story: () => string): Record<string, () => u
   return {
     [`${one.key} adds ${name}`]: () => cluster.change('PARTIAL_ADD', name, [one]),
     [`${other.key} adds ${name} too`]: () => cluster.change('PARTIAL_ADD', name, [other]),
-    [`${one.key} and ${other.key} add ${name}`]: () => cluster.change('PARTIAL_ADD', name, [one, other]),
-    [`${one.key} and ${other.key} remove ${name}`]: () => cluster.change('PARTIAL_REMOVE', name, [one, other]),
+    [`${one.key} and ${other.key} add ${name}`]: () =>
+      cluster.change('PARTIAL_ADD', name, [one, other]),
+    [`${one.key} and ${other.key} remove ${name}`]: () =>
+      cluster.change('PARTIAL_REMOVE', name, [one, other]),
     kill: () => leave('down', 0),
     pause: () => leave('paused', 0),
     'pause for long': () => leave('dropped', 2 * PAUSE_MS),
@@ -349,7 +367,7 @@ function eventsOf(cluster: Cluster, story: () => string): Record<string, () => u
       if (away?.state === 'down') restart()
       bringBack()
       cluster.pass(5 * REPETITION_MS)
-      deepEqual(strandedNames(cluster), [], story())
+      expect(strandedNames(cluster), story()).toEqual([])
     },
   }
 }
@@ -362,7 +380,7 @@ test.each([true, false])('deliveries follow the subscriptions, exclusive: %s', (
       const [what, happen] = cluster.random.pick(Object.entries(eventsOf(cluster, () => story)))
       story += `, ${what}`
       happen()
-      deepEqual(outdatedDeliveries(cluster), [], story)
+      expect(outdatedDeliveries(cluster), story).toEqual([])
       cluster.pass(cluster.random.pick([10, 200, 1500]))
     }
   }

@@ -82,12 +82,15 @@ test('a missing topic is named unless its member subscribes to it soon', async (
 test.each([
   ['CONSUME_POP', 0],
   ['CONSUME_PASSIVELY', 1],
-] as const)('beside a member that pops another topic, %s has %i conflicts', async (consumeType, count) => {
-  await member('one').beat({ group, topics: { orders: '*' }, consumeType })
-  await member('two').beat({ group, topics: { bills: '*' }, consumeType: 'CONSUME_POP' })
-  await pass(12)
-  expect(logged()).toHaveLength(count)
-})
+] as const)(
+  'beside a member that pops another topic, %s has %i conflicts',
+  async (consumeType, count) => {
+    await member('one').beat({ group, topics: { orders: '*' }, consumeType })
+    await member('two').beat({ group, topics: { bills: '*' }, consumeType: 'CONSUME_POP' })
+    await pass(12)
+    expect(logged()).toHaveLength(count)
+  },
+)
 
 test.each([
   ['tags in another order', { orders: 'a || b' }, { orders: 'b||a' }, 'CLUSTERING'],

@@ -35,7 +35,11 @@ class Member extends RawMember {
 
   broadcast(filter: Filter, version: number) {
     const subscriptionDataSet = [subscriptionOf(this.#reader.topic, filter, version)]
-    const data = { groupName: this.#reader.group, messageModel: 'BROADCASTING', subscriptionDataSet }
+    const data = {
+      groupName: this.#reader.group,
+      messageModel: 'BROADCASTING',
+      subscriptionDataSet,
+    }
     return this.heartbeat([], { consumerDataSet: [data] })
   }
 

@@ -86,7 +86,9 @@ test('a broker that has missed changes waits for the repetition', OPTIONS, async
     const { clientId } = member.client
     const fields = { parentTopic: chats.topic, group: chats.group, clientId, maxCount: 10 }
     const { body } = await b.ask(b.masterAddress, RequestCode.GET_LITE_CLIENT_INFO, fields)
-    return JSON.parse(String(body)).liteTopicSet.map((name: string) => name.split('$')[2]).sort()
+    return JSON.parse(String(body))
+      .liteTopicSet.map((name: string) => name.split('$')[2])
+      .sort()
   }
   await member.send(...namesUpTo(8))
   await member.subscribe('stays', 'leaves')
@@ -204,7 +206,7 @@ test('while a home does not respond, only changes of its names fail', OPTIONS, a
   const { a, b, one, ofA, ofB } = await openTwo(stack)
   await one.subscribe(ofB)
   const next = new LiteMember(a.server.grpcAddress, 'G', topic)
-  const { change } = LiteConsumers.prototype
+  const change = Reflect.get(LiteConsumers.prototype, 'change')
   const hang = Promise.withResolvers<undefined>()
   using changes = vi.spyOn(LiteConsumers.prototype, 'change')
   // Only forwarded calls reach b, and a has the first call of all.

@@ -4,8 +4,8 @@
  */
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { lightNameOf } from '../../../../engine/format/light-names.ts'
-import { COPIES_MS, CROSSING_MS } from '../../../../net/protocol/lite-rules.ts'
 import { LATE } from '../../../../net/grpc/forwarding/missed-changes.ts'
+import { COPIES_MS, CROSSING_MS } from '../../../../net/protocol/lite-rules.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { ResponseCode } from '../../../../net/protocol/response-code.ts'
 import type { Fields } from '../../../helpers/request-of.ts'

@@ -74,7 +74,7 @@ test('an add has the highest version on offer, also where it arrives late', asyn
   const { got, lite, state } = place
   await lite.add('ann')
   state.hang = Promise.reject(new ClientError('CLIENT_TIMEOUT', 'no response'))
-  state.hang.catch(() => undefined)
+  await expect(state.hang).rejects.toThrow('no response')
   for (const name of ['bo', 'cy']) {
     offers.a += 10
     await lite.add(name)

@@ -24,7 +24,10 @@ test('only the first send waits for slow brokers', async () => {
     await new Promise((resolve) => setTimeout(resolve, tookMs))
     return { code: 0, body: homesOnA(++writeQueueCount) }
   }
-  const routes = { brokersOf: () => [{ brokerId: 0, address: '127.0.0.1:1' }], knownWriteRoute: () => undefined }
+  const routes = {
+    brokersOf: () => [{ brokerId: 0, address: '127.0.0.1:1' }],
+    knownWriteRoute: () => undefined,
+  }
   const homes = new TopicHomes({ routes, askServer } as unknown as ClientInstance)
   const find = () => homes.find('T').then(() => homes.of('T', 'groups', []))
 
