@@ -146,7 +146,7 @@ export class Receiver {
         this.#waiters.delete(end)
         resolve()
       }
-      const timer = setTimeout(end, Math.ceil(deadlineMs - performance.now()))
+      const timer = setTimeout(end, Math.max(0, Math.ceil(deadlineMs - performance.now())))
       this.#waiters.add(end)
     })
   }

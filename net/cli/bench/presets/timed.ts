@@ -46,7 +46,7 @@ export async function runTimed(options: TimedBenchOptions): Promise<BenchReport>
     const message = `storing ${count} messages took longer than ${delay} ms: see --delay`
     throw new LoadError('LOAD_STALLED', message)
   }
-  await sleep(firstMs + warmup - systemClock())
+  await sleep(Math.max(0, firstMs + warmup - systemClock()))
   cpu.start()
   const deliveredCount = async () => sumOfEnds(await currentEnds()) - sumOfEnds(starts)
   await untilCount(sent.messageCount, deliveredCount)
