@@ -77,6 +77,7 @@ function bind(koffi: Koffi) {
     statvfs: call('int statvfs(const char *path, void *fields)'),
     fstatfs: call('int fstatfs(int fd, void *fields)'),
     syncRange: call('int sync_file_range(int fd, int64_t offset, int64_t length, unsigned int)'),
+    close: call('int close(int fd)'),
     flock: call('int flock(int fd, int operation)'),
     fcntl: library.func('fcntl', 'int', ['int', 'int', koffi.pointer(range)]) as Call,
     fcntlInt: call('int fcntl(int fd, int command, int value)'),

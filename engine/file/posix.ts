@@ -2,7 +2,7 @@
  * System calls that Node does not offer. Only the native mode may use them, see `file-access.ts`.
  * Those that change only speed are in `hints.ts`.
  */
-import { closeSync, fstatSync } from 'node:fs'
+import { fstatSync } from 'node:fs'
 import { alignDown, alignUp } from '../base/units.ts'
 import { isDiskFull } from './disk-reserve.ts'
 import { fileAccess } from './file-access.ts'
@@ -61,6 +61,11 @@ export function duplicate(fd: number): number {
   const copy = Number(libc().fcntlInt(fd, F_DUPFD_CLOEXEC, FIRST_OWN_DESCRIPTOR))
   if (copy < 0) throw lastError('fcntl')
   return copy
+}
+
+/** For descriptors that `fs` has not opened. In a worker, `fs` warns when it closes one. */
+export function closeDescriptor(fd: number): void {
+  if (libc().close(fd) !== 0) throw lastError('close')
 }
 
 /** Ends a connection, also for other descriptors of its socket. It may have ended already. */
@@ -244,7 +249,7 @@ export function unlessNameTaken(fd: number, tryLock: (fd: number) => boolean): b
     const isBound = libc().bind(socket, address, address.length) === 0
     return (isBound || lastError('bind').code !== 'EADDRINUSE') && tryLock(fd)
   } finally {
-    closeSync(socket)
+    closeDescriptor(socket)
   }
 }
 
@@ -262,7 +267,7 @@ export function sendDatagram(path: string, text: string): void {
     const sent = libc().sendto(fd, contents, contents.length, SEND_FLAGS, address, address.length)
     if (Number(sent) < 0) throw lastError('sendto')
   } finally {
-    closeSync(fd)
+    closeDescriptor(fd)
   }
 }
 

@@ -9,7 +9,6 @@
  * One side has read and written its last byte before the other begins. In between, output waits in
  * the stream, and input in the kernel.
  */
-import { closeSync } from 'node:fs'
 import { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
 import {
@@ -18,7 +17,7 @@ import {
   setImmediate,
   setTimeout,
 } from '../../../engine/base/real-timers.ts'
-import { disconnect } from '../../../engine/file/posix.ts'
+import { closeDescriptor, disconnect } from '../../../engine/file/posix.ts'
 import { sentAddress } from '../../../engine/file/send-ranges.ts'
 import type { InputHandler, MovedSocket } from '../../remoting/client-socket.ts'
 import { COPIED_PART_BYTES_MAX } from '../../remoting/connection-output.ts'
@@ -249,7 +248,7 @@ export class MovableSocket extends Duplex implements MovedSocket {
     // A thread that has died just after it duplicated the descriptor has not closed that.
     if (this.#handle !== undefined) disconnect(this.#handle.fd)
     this.#closeHandle()
-    if (this.#returnedFd !== undefined) closeSync(this.#returnedFd)
+    if (this.#returnedFd !== undefined) closeDescriptor(this.#returnedFd)
     this.#unconfirmed.length = 0
     if (this.destroyed) this.#onClosed?.()
     else if (failure === '') this.destroy()
@@ -327,7 +326,7 @@ export class MovableSocket extends Duplex implements MovedSocket {
       return
     }
     this.#isRecalled = false
-    if (fd >= 0) closeSync(fd)
+    if (fd >= 0) closeDescriptor(fd)
   }
 
   #onLeft(failure: string): void {

@@ -1,11 +1,10 @@
 /** One network thread, as the event loop sees it from its start until its exit. */
-import { closeSync } from 'node:fs'
 import type { Socket } from 'node:net'
 import type { Worker } from 'node:worker_threads'
 import { describeError } from '../../../engine/base/errors.ts'
 import { nextTick, setTimeout } from '../../../engine/base/real-timers.ts'
 import { assertRoomForThread, startThread } from '../../../engine/base/supervised-thread.ts'
-import { openPipe } from '../../../engine/file/posix.ts'
+import { closeDescriptor, openPipe } from '../../../engine/file/posix.ts'
 import { storeThreadOptions } from '../../../workers/threads/thread-script.ts'
 import type { RequestScanner } from '../../protocol/scanner/request-scanner.ts'
 import type { HandshakeRules } from '../../remoting/tls/handshakes.ts'
@@ -196,7 +195,7 @@ export class NetworkThread implements SocketThread, InputSource, ThreadLoad {
   #closeReturned(): void {
     const reports = this.#reports.read(Buffer.allocUnsafeSlow(BATCH_BYTES))
     while (reports?.next() === true) {
-      if (reports.kind === Report.RETURNED && reports.count >= 0) closeSync(reports.count)
+      if (reports.kind === Report.RETURNED && reports.count >= 0) closeDescriptor(reports.count)
     }
   }
 

@@ -2,10 +2,10 @@
  * Wakes the event loop of another thread. A `MessagePort` holds its lock while it does that, so the
  * woken thread often goes back to sleep at once, and it makes an event object each time.
  */
-import { closeSync, writeSync } from 'node:fs'
+import { writeSync } from 'node:fs'
 import { Socket } from 'node:net'
 import type { openPipe } from '../../../engine/file/posix.ts'
-import { duplicate } from '../../../engine/file/posix.ts'
+import { closeDescriptor, duplicate } from '../../../engine/file/posix.ts'
 
 /** Its opener closes it, when both threads are done with it. */
 export type WakePipe = ReturnType<typeof openPipe>
@@ -29,6 +29,6 @@ export function listenTo({ readFd }: WakePipe, onWake: () => void): Socket {
 }
 
 export function closePipe({ readFd, writeFd }: WakePipe): void {
-  closeSync(readFd)
-  closeSync(writeFd)
+  closeDescriptor(readFd)
+  closeDescriptor(writeFd)
 }
