@@ -63,8 +63,8 @@ export type StoreErrorCode =
    */
   | 'STORE_STREAM_LIMIT'
   /**
-   * Another process holds the store's lock. Stop it, or use `openReader`. For a copy of a store,
-   * correct `storePathCommitLog`.
+   * The store is already open, in this or another process. Close it there, or use `openReader`. For
+   * a copy of a store, correct `storePathCommitLog`.
    */
   | 'STORE_LOCKED'
   /**

@@ -21,10 +21,14 @@ type LockingFiles = FileSystem | (FileSystem & LockingOpen)
 
 /**
  * Takes the store's lock. Do this before reading anything in the store.
- * @throws {StoreError} `STORE_LOCKED` when another process holds it
+ * @throws {StoreError} `STORE_LOCKED` when this or another process holds it
  */
 export function takeStoreLock(files: FileSystem, path: string): StoreLock {
-  const lock = takeLock(files, path, `another process uses this store: ${path} is locked`)
+  const lock = takeLock(
+    files,
+    path,
+    `this store is already open, in this or another process: ${path} is locked`,
+  )
   try {
     // Nobody reads it, and with copy-on-write even an overwrite takes space.
     unlessFull(() => files.write(lock.fd, LOCK_CONTENT, 0, LOCK_CONTENT.length, 0))

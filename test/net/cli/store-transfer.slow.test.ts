@@ -236,7 +236,7 @@ test('nothing is imported into a store that is in use, or whose files tell no si
   const lock = takeStoreLock(nodeFileSystem(), join(store.directory, 'lock'))
   const locked = await runAgena(words, { input: line })
   expect([locked.exitCode, locked.stdout]).toEqual([1, ''])
-  expect(locked.stderr).toMatch(/^agena: another process uses this store: .* \(STORE_LOCKED\)$/m)
+  expect(locked.stderr).toMatch(/^agena: this store is already open, in this or another process: .* \(STORE_LOCKED\)$/m)
   lock.release()
   expect((await callAgena(words, { input: line })).stdout).toBe('1 message appended\n')
   const [printed] = await exported(store.directory, 'T')
