@@ -20,6 +20,8 @@ import { TransferError } from './transfer-error.ts'
 
 /** Messages in one append, which share a write. */
 const BATCH_COUNT = 256
+/** Bounds the memory of a batch, by the characters of its lines. */
+const BATCH_LENGTH = 4 * MIB
 /** More than the default of the log library, since a broker's setting may allow it. */
 const BODY_BYTES_MAX = 128 * MIB
 
@@ -69,7 +71,7 @@ export async function importMessages(
         warn(`line ${number}: ${name} is left out: what is your own goes into properties`)
       }
       const message = messageOn(number, () => importedMessage(text, topic, onUnknown, owner))
-      if (appender.add(number, message)) await appender.append()
+      if (appender.add({ number, text }, message)) await appender.append()
     }
   } catch (error) {
     const isInterrupted = signal?.aborted === true
@@ -110,6 +112,7 @@ class BatchAppender {
   readonly #stores: readonly LogStore[]
   readonly #onAppended: ((count: number) => void) | undefined
   #batch: ImportedMessage[] = []
+  #batchLength = 0
   #count = 0
   /** Number of the line of the last message. */
   lastLine = 0
@@ -120,14 +123,16 @@ class BatchAppender {
   }
 
   /** @returns whether the batch is full: then call {@link append} */
-  add(line: number, message: ImportedMessage): boolean {
-    this.lastLine = line
-    return this.#batch.push(message) === BATCH_COUNT
+  add(line: JsonLine, message: ImportedMessage): boolean {
+    this.lastLine = line.number
+    this.#batchLength += line.text.length
+    return this.#batch.push(message) === BATCH_COUNT || this.#batchLength >= BATCH_LENGTH
   }
 
   async append(): Promise<void> {
     const batch = this.#batch
     this.#batch = []
+    this.#batchLength = 0
     try {
       for (const [index, store] of this.#stores.entries()) {
         const own = batch.filter(({ shard, queueId }) => {
