@@ -1,4 +1,5 @@
 /** What the stores in SQL databases share. */
+import { createHash } from 'node:crypto'
 import { invalidOption, mergeOptions } from '../instance/option-merge.ts'
 import { ClientError } from '../message/client-error.ts'
 
@@ -22,6 +23,11 @@ export function keyTableOf(options: {
 export function unfitTable(table: string, flaw: string, cause?: unknown): ClientError {
   const message = `option table: ${table} cannot detect duplicates, because ${flaw}`
   return new ClientError('CLIENT_OPTION_INVALID', message, cause === undefined ? {} : { cause })
+}
+
+/** Stands for a key that its column cannot hold: its SHA-256 in hexadecimal. */
+export function hashOf(key: string): string {
+  return createHash('sha256').update(key).digest('hex')
 }
 
 export const NO_UNIQUE_KEY = 'it has no PRIMARY KEY or UNIQUE (consumer_group, message_key)'

@@ -1,6 +1,5 @@
-import { createHash } from 'node:crypto'
 import { invalidOption } from '../instance/option-merge.ts'
-import { keyTableOf, NO_UNIQUE_KEY, unfitTable } from './key-table.ts'
+import { hashOf, keyTableOf, NO_UNIQUE_KEY, unfitTable } from './key-table.ts'
 import type { TransactionStore } from './transaction-store.ts'
 
 /** The members of a pooled connection of `mysql2/promise` that {@link mysqlStore} uses. */
@@ -73,7 +72,7 @@ export function mysqlStore<Connection extends MysqlConnection>(
 function fitted(text: string, width: number): Buffer {
   const bytes = Buffer.from(text)
   if (bytes.length <= width) return bytes
-  return Buffer.from(createHash('sha256').update(bytes).digest('hex'))
+  return Buffer.from(hashOf(text))
 }
 
 /**

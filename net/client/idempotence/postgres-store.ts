@@ -1,5 +1,5 @@
 import { toError } from '../../../engine/base/realms.ts'
-import { keyTableOf, NO_UNIQUE_KEY, unfitTable } from './key-table.ts'
+import { hashOf, keyTableOf, NO_UNIQUE_KEY, unfitTable } from './key-table.ts'
 import type { TransactionStore } from './transaction-store.ts'
 
 /** The members of a client of `pg` that {@link postgresStore} uses. */
@@ -30,6 +30,8 @@ export interface PostgresStoreOptions {
 
 /** SQLSTATE of an `ON CONFLICT` that matches no unique index. */
 const INVALID_COLUMN_REFERENCE = '42P10'
+/** Of group and key together. An entry of a B-tree has at most 2,704 bytes, with its headers. */
+const INDEXED_BYTES_MAX = 2_680
 
 /**
  * Creates a store in PostgreSQL. The listener gets the client with the open transaction as its
@@ -44,18 +46,30 @@ export function postgresStore<Client extends PostgresClient>(
   const insert = `INSERT INTO ${table} (consumer_group, message_key) VALUES ($1, $2)
     ON CONFLICT (consumer_group, message_key) DO NOTHING`
   const select = `SELECT 1 FROM ${table} WHERE consumer_group = $1 AND message_key = $2`
+  const keyBytesMax = INDEXED_BYTES_MAX - Buffer.byteLength(group)
+  const fits = (key: string): boolean => Buffer.byteLength(key) <= keyBytesMax && isText(key)
+  const isStored = async (client: Client, text: string): Promise<boolean> =>
+    isText(text) && (await client.query(select, [group, text])).rowCount === 1
   return {
     transaction: (work) => inTransaction(pool, work),
     insert: async (client, key) => {
+      // PostgreSQL compresses entries, so earlier releases could store some long keys as they are.
+      if (!fits(key) && (await isStored(client, key))) return false
       try {
-        return (await client.query(insert, [group, key])).rowCount === 1
+        return (await client.query(insert, [group, fits(key) ? key : hashOf(key)])).rowCount === 1
       } catch (error) {
         const isUnfit = Reflect.get(Object(error), 'code') === INVALID_COLUMN_REFERENCE
         throw isUnfit ? unfitTable(table, NO_UNIQUE_KEY, error) : error
       }
     },
-    has: async (client, key) => (await client.query(select, [group, key])).rowCount === 1,
+    has: async (client, key) =>
+      (await isStored(client, key)) || (!fits(key) && (await isStored(client, hashOf(key)))),
   }
+}
+
+/** The type `text` cannot hold U+0000. */
+function isText(key: string): boolean {
+  return !key.includes('\0')
 }
 
 async function inTransaction<Client extends PostgresClient, Result>(

@@ -2,6 +2,7 @@
  * Goal: work in the transaction of its key takes effect exactly once: when a consumer is killed,
  * when two members have the same message, and when statements or connections fail.
  */
+import { hash } from 'node:crypto'
 import pg from 'pg'
 import { afterAll, beforeAll, beforeEach, describe, expect, expectTypeOf, test } from 'vitest'
 import {
@@ -39,6 +40,19 @@ describe.skipIf(POSTGRES_MISSING !== '')(`with PostgreSQL${POSTGRES_MISSING}`, (
   afterAll(async () => {
     await pool?.end()
     await server?.[Symbol.asyncDispose]()
+  })
+
+  test('keys that are too long for an index are recognized, also stored ones', async () => {
+    const store = postgresStore(pool, { group: 'g' })
+    const insert = (key: string) => store.transaction((client) => store.insert(client, key))
+    const long = Array.from({ length: 100 }, (_, at) => hash('sha256', `${at}`, 'base64')).join(' ')
+    const edge = [2_679, 2_680].map((length) => long.slice(0, length))
+    for (const key of [long, `${long}.`, ...edge, 'a\0b']) {
+      expect([await insert(key), await insert(key)]).toEqual([true, false])
+    }
+    const compressed = 'k'.repeat(5_000)
+    await pool.query("INSERT INTO consumed_messages VALUES ('g', $1)", [compressed])
+    expect(await insert(compressed)).toBe(false)
   })
 
   const total = async (): Promise<number> => {
