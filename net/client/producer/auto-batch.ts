@@ -3,10 +3,8 @@ import { AsyncScope } from '../instance/async-scope.ts'
 import { ClientError, notDurable } from '../message/client-error.ts'
 import type { BatchSendResult, Message, SendOptions, SendResult } from '../message/message.ts'
 import { type MessageQueue, queueKey } from '../message/message-queue.ts'
-import { isRetryTopic } from '../message/resource-name.ts'
 import { batchResultOf, sendPart, splitBatch } from './batch-split.ts'
-import { isDelayed } from './delivery-time.ts'
-import type { BatchEntry } from './outgoing-message.ts'
+import { type BatchEntry, featureOfSingles } from './outgoing-message.ts'
 import type { Outcome } from './producer-call.ts'
 import type { QueueChoice } from './queue-choice.ts'
 import type { SendPipeline } from './send-pipeline.ts'
@@ -34,12 +32,11 @@ export class AutoBatch {
     this.#pipeline = pipeline
   }
 
-  /** Java's accumulator has the same rules, except for the one about compression. */
+  /** Whether a batch does for a message all that a single send would. */
   accepts(message: Message, { selector, shardingKey, timeoutMs }: SendOptions): boolean {
     const { autoBatchTotalBytes, compressFromBytes } = this.#pipeline.config
     if (selector !== undefined || shardingKey !== undefined || timeoutMs !== undefined) return false
-    if (message.liteTopic !== undefined) return false
-    if (isDelayed(message) || isRetryTopic(message.topic)) return false
+    if (featureOfSingles(message) !== undefined) return false
     return this.#pendingBytes < autoBatchTotalBytes && message.body.length < compressFromBytes
   }
 

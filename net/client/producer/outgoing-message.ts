@@ -112,7 +112,7 @@ export interface BatchEntry {
 
 /**
  * Checks `messages` and encodes them for batches. All must have the same topic and `waitForStore`,
- * no delay, and no retry topic. An encoded message may be as large as a body.
+ * and no {@link featureOfSingles}. An encoded message may be as large as a body.
  * @throws {ClientError} `CLIENT_MESSAGE_ILLEGAL`
  */
 export function prepareBatchEntries(
@@ -172,11 +172,19 @@ function batchProperties(entries: readonly BatchEntry[]): Map<string, string> {
   return properties
 }
 
+/** What a message asks for that brokers honor only outside of batches; undefined for nothing. */
+export function featureOfSingles(message: Message): string | undefined {
+  if (isDelayed(message)) return 'be delayed'
+  if (message.liteTopic !== undefined) return 'go to a lite topic'
+  if (message.priority !== undefined) return 'have priorities'
+  if (isRetryTopic(message.topic)) return 'go to a retry topic'
+  return systemPropertiesOf(message).size > 0 ? 'have replies' : undefined
+}
+
 function checkBatch(first: Message, messages: readonly Message[]): void {
   for (const message of messages) {
-    if (isDelayed(message)) throw illegalMessage('a batch cannot be delayed')
-    if (message.liteTopic !== undefined) throw illegalMessage('a batch cannot go to a lite topic')
-    if (isRetryTopic(message.topic)) throw illegalMessage('a batch cannot go to a retry topic')
+    const feature = featureOfSingles(message)
+    if (feature !== undefined) throw illegalMessage(`a batch cannot ${feature}`)
     if (message.topic !== first.topic)
       throw illegalMessage('the messages of a batch have different topics')
     if ((message.waitForStore ?? true) !== (first.waitForStore ?? true)) {

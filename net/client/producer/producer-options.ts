@@ -74,8 +74,9 @@ export interface ProducerOptions extends ClientOptions {
    *  limit of their own. @default 4194304 (RocketMQ `maxMessageSize`) */
   readonly messageBytesMax?: number | undefined
   /** Whether to collect single messages and send them as batches: higher throughput, higher
-   *  latency. Messages with a selector, a sharding key, a delay or a `timeoutMs` of their own, or
-   *  with a body to compress, are sent alone. @default false (RocketMQ `autoBatch`) */
+   *  latency. Replies, and messages with a selector, a sharding key, a delay, a priority, a
+   *  `timeoutMs` of their own or a body to compress, are sent alone.
+   *  @default false (RocketMQ `autoBatch`) */
   readonly autoBatch?: boolean | undefined
   /** Longest time that a message waits for others, in milliseconds, at most 30000.
    *  @default 10 (RocketMQ `batchMaxDelayMs`) */

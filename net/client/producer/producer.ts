@@ -188,9 +188,9 @@ export class Producer extends BackgroundLifecycle {
    * other, and resolves with a result for each request. The messages of a request are stored
    * together, one after the other in one queue, or not at all.
    *
-   * All messages must have the same `waitForStore` and no delay; they are not compressed. The first
-   * request that fails ends the batch: `batchesStored` of the error has the results before it.
-   * The bodies may change when the call has resolved or failed.
+   * All messages must have the same `waitForStore`, no delay and no priority, and be no replies. They
+   * are not compressed. The first request that fails ends the batch: `batchesStored` of the error
+   * has the results before it. The bodies may change when the call has resolved or failed.
    * @throws {ClientError} as {@link send}
    */
   sendBatch(

@@ -6,6 +6,7 @@
 import { beforeEach, expect, test } from 'vitest'
 import type { Message } from '../../../../net/client/message/message.ts'
 import { Producer } from '../../../../net/client/producer/producer.ts'
+import { createReply } from '../../../../net/client/producer/request-reply.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { createResponse } from '../../../../net/remoting/remoting-command.ts'
 import { type FakePeer, storedAnswer } from '../../../helpers/fake-cluster.ts'
@@ -137,4 +138,21 @@ test.each([
   ['more than 2 MiB', { autoBatchBytes: 2 * 1024 * 1024 + 1 }],
 ])('%s is refused at start', async (_, options) => {
   await expect(place.start(options)).rejects.toMatchObject({ code: 'CLIENT_OPTION_INVALID' })
+})
+
+const NAMES = ['CLUSTER', 'CORRELATION_ID', 'REPLY_TO_CLIENT', 'TTL']
+const REQUEST = { messageId: 'id', properties: new Map(NAMES.map((name) => [name, 'C'])) }
+
+test.each([
+  ['a reply', createReply(REQUEST, 'x'), RequestCode.SEND_REPLY_MESSAGE_V2],
+  ['a priority', { topic: 'T', body: 'x', priority: 1 }, RequestCode.SEND_MESSAGE_V2],
+])('no batch takes %s, which brokers would ignore there', async (_, message, code) => {
+  broker.on(code, (request) => storedAnswer(request))
+  place.cluster.setTopic(message.topic, [{ broker, count: 2 }])
+  const producer = await place.start({ autoBatchDelayMs: 1 })
+  await producer.send(message)
+  expect(broker.requestsOf(code)).toHaveLength(1)
+  await expect(producer.sendBatch([message])).rejects.toMatchObject({
+    code: 'CLIENT_MESSAGE_ILLEGAL',
+  })
 })
