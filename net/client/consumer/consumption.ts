@@ -24,6 +24,7 @@ import {
   SUSPEND_MS_MIN,
 } from './push-options.ts'
 import type { QueuePauses } from './queue-pauses.ts'
+import { delayMsOf } from './retry-delays.ts'
 
 /** Options of a {@link Consumption}. */
 export interface ConsumptionOptions {
@@ -41,6 +42,14 @@ export interface ConsumptionOptions {
   readonly postpone: ((pulled: PulledMessage) => Promise<void>) | undefined
 }
 
+/** A failed message that waits for a broker to take it. */
+interface Failure {
+  readonly pulled: PulledMessage
+  readonly delayLevel: number
+  /** The listener does not get it again before this time, by `performance.now`. */
+  readonly dueMs: number
+}
+
 interface Call extends ListenerCall {
   readonly inbox: Inbox
   /** Its place in `#calls`; -1 when it has ended or timed out. */
@@ -55,7 +64,7 @@ interface Returns {
 
 /** Send-backs in flight to a broker, or `consumeConcurrency` if higher. They share its flushes. */
 const RETURN_COUNT_MAX = 64
-/** Delay before the listener gets a message again that no broker took back, in milliseconds
+/** Pause after no broker has taken a message back, in milliseconds
  *  (Java: ConsumeMessageConcurrentlyService.submitConsumeRequestLater). */
 const RETRY_HERE_MS = 5_000
 /** Interval at which late calls, and locks that are in doubt, are checked, in milliseconds. */
@@ -276,7 +285,7 @@ export class Consumption implements MessageTarget {
     } else if (this.#isOrderly) {
       void this.#settleInOrder(call, outcome).finally(() => this.#release(inbox, performance.now()))
     } else {
-      void this.#returnInTurn(inbox.source, () => this.#handBack(call))
+      this.#retry(call, endedMs)
       this.#release(inbox, endedMs)
     }
   }
@@ -290,16 +299,35 @@ export class Consumption implements MessageTarget {
     this.#pump(nowMs)
   }
 
-  /** Hands messages back to a broker. The listener gets those again that no broker takes. */
-  async #handBack({ context: { delayLevel }, inbox: { source }, messages }: Call): Promise<void> {
+  #retry({ context: { delayLevel }, inbox: { source }, messages }: Call, nowMs: number): void {
+    const timesMax = reconsumeTimesMaxOf(this.#options.config)
+    const failures = messages.map((pulled): Failure => {
+      const isSpent = delayLevel < 0 || pulled.message.reconsumeTimes >= timesMax
+      const delayMs = delayLevel > 0 ? delayMsOf(delayLevel) : 0
+      return { pulled, delayLevel, dueMs: isSpent ? Number.POSITIVE_INFINITY : nowMs + delayMs }
+    })
+    void this.#returnInTurn(source, () => this.#handBack(source, failures))
+  }
+
+  async #handBack(source: ConsumeSource, failures: readonly Failure[]): Promise<void> {
     // Together, so that they share a flush.
-    const handed = messages.map(async (pulled) => {
-      if (!(await this.#trySendBack(pulled, delayLevel))) return [withOneMoreTry(pulled)]
-      if (!source.processQueue.isDropped) source.complete([pulled])
+    const handed = failures.map(async (failure) => {
+      if (!(await this.#trySendBack(failure.pulled, failure.delayLevel))) return [failure]
+      if (!source.processQueue.isDropped) source.complete([failure.pulled])
       return []
     })
     const kept = (await Promise.all(handed)).flat()
-    if (kept.length > 0) setTimeout(() => this.add(source, kept), RETRY_HERE_MS).unref()
+    if (kept.length > 0) setTimeout(() => this.#retryKept(source, kept), RETRY_HERE_MS).unref()
+  }
+
+  /** The listener gets the messages that are due. The others are offered to brokers again. */
+  #retryKept(source: ConsumeSource, kept: readonly Failure[]): void {
+    if (this.#isEnding) return
+    const nowMs = performance.now()
+    const { due = [], early } = Object.groupBy(kept, ({ dueMs }) => (dueMs <= nowMs ? 'due' : 'early'))
+    const again = due.map(({ pulled }) => withOneMoreTry(pulled))
+    this.add(source, again)
+    if (early !== undefined) void this.#returnInTurn(source, () => this.#handBack(source, early))
   }
 
   /** Commits, or puts messages back at the head of their inbox for another call after a pause. */

@@ -18,15 +18,9 @@ import {
   type PushConsumerConfig,
   reconsumeTimesMaxOf,
 } from './push-options.ts'
+import { delayMsOf, retryLevelOf, TO_DEAD_LETTERS } from './retry-delays.ts'
 import type { SendBack } from './send-back.ts'
 
-/** Delays of the levels from 1 on, in seconds. They are those of a broker's default table. */
-const DELAY_SECONDS = [
-  1, 5, 10, 30, 60, 120, 180, 240, 300, 360, 420, 480, 540, 600, 1_200, 1_800, 3_600, 7_200,
-]
-/** Level of the first retry. Each further one has the next level. */
-const FIRST_DELAY_LEVEL = 3
-const TO_DEAD_LETTERS = -1
 /** Number of checks for messages to renew during one invisible time. */
 const RENEWAL_CHECKS = 8
 /** An orderly queue is stuck when a call for it has failed, or has lasted this many ms. */
@@ -126,8 +120,7 @@ export class PushPopping {
     const { reconsumeTimes } = pulled.message
     const isDead = delayLevel < 0 || reconsumeTimes >= reconsumeTimesMaxOf(this.#config)
     if (isDead) return failed.send(pulled, TO_DEAD_LETTERS)
-    const level = delayLevel > 0 ? delayLevel : FIRST_DELAY_LEVEL + reconsumeTimes
-    const invisibleMs = 1_000 * (DELAY_SECONDS[level - 1] ?? DELAY_SECONDS.at(-1)!)
+    const invisibleMs = delayMsOf(retryLevelOf(delayLevel, reconsumeTimes))
     for (const { receipt } of batch.take([pulled])) {
       void this.#track(batch.feed.source.settle('release', receipt.change({ invisibleMs })))
     }

@@ -23,6 +23,7 @@ import { retryTopicOf } from '../message/resource-name.ts'
 import type { OutgoingMessage } from '../producer/outgoing-message.ts'
 import { PRODUCER_DEFAULTS } from '../producer/producer-options.ts'
 import { SendPipeline } from '../producer/send-pipeline.ts'
+import { FIRST_DELAY_LEVEL, retryLevelOf } from './retry-delays.ts'
 
 /** Producer group of messages to retry topics (Java: MixAll.CLIENT_INNER_PRODUCER_GROUP). */
 export const INNER_PRODUCER_GROUP = 'CLIENT_INNER_PRODUCER'
@@ -32,8 +33,6 @@ const SEND_BACK_TIMEOUT_MS = 10_000
 const SEND_COPY_TIMEOUT_MS = 5_000
 /** Pause between two requests for a copy that is not flushed yet. */
 const PENDING_PAUSE_MS = 100
-/** Delay level of the first retry, 10 s by default. Each further one has the next level. */
-const FIRST_DELAY_LEVEL = 3
 
 /** Options of {@link SendBack}. */
 export interface SendBackOptions {
@@ -77,20 +76,20 @@ export class SendBack {
     } catch (error) {
       if (!(error instanceof ClientError) || this.#options.isClosed()) throw error
       this.#log.warn(error.code, `sent to the retry topic instead: ${describeError(error)}`)
-      await this.sendAsNew(pulled)
+      await this.sendAsNew(pulled, delayLevel)
     }
   }
 
   /**
    * Sends a copy of a message to the group's retry topic, with a delay. The broker makes it a dead
-   * letter when it was delivered too often.
+   * letter when it was delivered too often, which a negative `delayLevel` claims.
    * @throws {ClientError} when no broker takes it
    */
-  async sendAsNew(pulled: PulledMessage): Promise<void> {
+  async sendAsNew(pulled: PulledMessage, delayLevel = 0): Promise<void> {
     const { reconsumeTimes } = pulled.message
-    await this.#sendCopy(pulled, FIRST_DELAY_LEVEL + reconsumeTimes, {
+    await this.#sendCopy(pulled, retryLevelOf(delayLevel, reconsumeTimes), {
       reconsumeTimes: reconsumeTimes + 1,
-      maxReconsumeTimes: this.#options.reconsumeTimesMax,
+      maxReconsumeTimes: delayLevel < 0 ? reconsumeTimes : this.#options.reconsumeTimesMax,
     })
   }
 

@@ -3,7 +3,7 @@
  * Method: a fake broker that accepts either request for that, or none.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { propertiesFromString } from '../../../../engine/format/properties-codec.ts'
 import {
   COMPRESSED_FLAG,
@@ -19,6 +19,7 @@ import {
 } from '../../../../net/protocol/send-message.ts'
 import { createResponse } from '../../../../net/remoting/remoting-command.ts'
 import { storedAnswer } from '../../../helpers/fake-cluster.ts'
+import { TestClock } from '../../../helpers/test-clock.ts'
 import { GROUP, PushPlace, RETRY } from './push-place.ts'
 
 const place = new PushPlace()
@@ -193,4 +194,40 @@ test('while copies wait for a flush, the listener continues and no copy is repea
   await expect.poll(place.committed).toBe(200)
   expect(stored).toHaveLength(100)
   expect(place.peer.requestsOf(RequestCode.SEND_MESSAGE_V2)).toEqual([])
+})
+
+const putOff =
+  (delayLevel: number, onCall = () => {}) =>
+  async (_: unknown, context: { delayLevel: number }) => {
+    onCall()
+    context.delayLevel = delayLevel
+    return 'later' as const
+  }
+
+test.each([
+  [17, '17', 16],
+  [-1, '3', 0],
+])('a copy for the retry topic keeps the level %i', async (level, delay, maxReconsumeTimes) => {
+  place.peer.on(RequestCode.SEND_MESSAGE_V2, (request) => storedAnswer(request))
+  place.append('a')
+  await place.start({ onMessage: putOff(level), persistIntervalMs: 10 })
+  await expect.poll(place.committed).toBe(1)
+  const [request] = place.peer.requestsOf(RequestCode.SEND_MESSAGE_V2)
+  const header = fromShortNames(decodeHeader(SendMessageRequestHeaderV2, request!.extFields))
+  expect(header).toMatchObject({ reconsumeTimes: 1, maxReconsumeTimes })
+  expect(propertiesFromString(header.properties!).get('DELAY')).toBe(delay)
+})
+
+test.each([17, -1])('a message with level %i waits for a broker that takes it', async (level) => {
+  using clock = new TestClock()
+  const [failed, onCall] = [Promise.withResolvers<void>(), vi.fn<() => void>()]
+  const logger = { info() {}, warn() {}, error: () => failed.resolve() }
+  place.append('a')
+  await using _ = await place.start({ onMessage: putOff(level, onCall), logger })
+  await failed.promise
+  const taken = takeBack()
+  await sleep(1)
+  await clock.skip(5_000)
+  await expect.poll(() => taken).toEqual([{ offset: '0', delayLevel: `${level}` }])
+  expect(onCall).toHaveBeenCalledOnce()
 })
