@@ -21,8 +21,7 @@ import type { Filter } from './subscription.ts'
 /**
  * Distribution of messages in a group. `'clustering'`: each message goes to one consumer, and the
  * brokers store the group's offsets. `'broadcasting'`: each message goes to every consumer, which
- * stores its offsets in a file; a message that fails is not delivered again. RocketMQ:
- * `MessageModel`.
+ * stores its offsets in a file, and retries a failed message itself. RocketMQ: `MessageModel`.
  */
 export type MessageModel = 'clustering' | 'broadcasting'
 

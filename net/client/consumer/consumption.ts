@@ -79,6 +79,7 @@ const LATE_DELAY_LEVEL = 3
  *                        concurrently                  orderly
  *     calls per queue    many                          one
  *     failure            handed back to the broker     repeated here, before later messages
+ *     broadcast failure  repeated here, after a pause  the same
  *     timeout            handed back, the slot freed   only the signal
  *     revoked queue      results do not count          waits for the call, whose result counts
  */
@@ -299,14 +300,23 @@ export class Consumption implements MessageTarget {
     this.#pump(nowMs)
   }
 
+  /** Broadcast messages have no retry topic, so they wait here, and hold back their offset. */
   #retry({ context: { delayLevel }, inbox: { source }, messages }: Call, nowMs: number): void {
-    const timesMax = reconsumeTimesMaxOf(this.#options.config)
-    const failures = messages.map((pulled): Failure => {
-      const isSpent = delayLevel < 0 || pulled.message.reconsumeTimes >= timesMax
-      const delayMs = delayLevel > 0 ? delayMsOf(delayLevel) : 0
-      return { pulled, delayLevel, dueMs: isSpent ? Number.POSITIVE_INFINITY : nowMs + delayMs }
-    })
-    void this.#returnInTurn(source, () => this.#handBack(source, failures))
+    const { config } = this.#options
+    const chosenMs = delayLevel > 0 ? delayMsOf(delayLevel) : 0
+    const failures: Failure[] = []
+    for (const pulled of messages) {
+      const { reconsumeTimes } = pulled.message
+      const isSpent = delayLevel < 0 || reconsumeTimes >= reconsumeTimesMaxOf(config)
+      if (isSpent || config.messageModel === 'clustering' || pulled.failure !== undefined) {
+        const dueMs = isSpent ? Number.POSITIVE_INFINITY : nowMs + chosenMs
+        failures.push({ pulled, delayLevel, dueMs })
+      } else {
+        const pauseMs = chosenMs || Math.min(config.suspendMs * 2 ** reconsumeTimes, SUSPEND_MS_MAX)
+        setTimeout(() => this.add(source, [withOneMoreTry(pulled)]), pauseMs).unref()
+      }
+    }
+    if (failures.length > 0) void this.#returnInTurn(source, () => this.#handBack(source, failures))
   }
 
   async #handBack(source: ConsumeSource, failures: readonly Failure[]): Promise<void> {
@@ -324,7 +334,9 @@ export class Consumption implements MessageTarget {
   #retryKept(source: ConsumeSource, kept: readonly Failure[]): void {
     if (this.#isEnding) return
     const nowMs = performance.now()
-    const { due = [], early } = Object.groupBy(kept, ({ dueMs }) => (dueMs <= nowMs ? 'due' : 'early'))
+    const { due = [], early } = Object.groupBy(kept, ({ dueMs }) =>
+      dueMs <= nowMs ? 'due' : 'early',
+    )
     const again = due.map(({ pulled }) => withOneMoreTry(pulled))
     this.add(source, again)
     if (early !== undefined) void this.#returnInTurn(source, () => this.#handBack(source, early))

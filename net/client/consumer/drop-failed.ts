@@ -4,7 +4,7 @@ import type { PulledMessage } from '../message/pulled-messages.ts'
 import type { SendBack } from './send-back.ts'
 
 /**
- * Drops and logs the messages that a broadcasting consumer fails to consume. RocketMQ:
+ * Drops and logs the messages that a broadcasting consumer has given up. RocketMQ:
  * `ConsumeMessageConcurrentlyService.processConsumeResult`.
  */
 export class DropFailed implements Pick<SendBack, 'send' | 'sendAsNew'> {

@@ -6,21 +6,19 @@ import { describeGiven } from '../instance/given-values.ts'
 import type { PulledMessage } from '../message/pulled-messages.ts'
 import type { ListenerOutcome } from './listener-outcome.ts'
 import type { ConsumeContext } from './push-options.ts'
+import { TO_DEAD_LETTERS } from './retry-delays.ts'
 
 /** Options of a {@link ListenerLog}. */
 export interface ListenerLogOptions {
   /** Group without its namespace. */
   readonly group: string
   readonly isOrderly: boolean
-  /** Whether messages are broadcast, and not delivered again after a failure. */
+  /** Whether messages are broadcast, and dropped instead of becoming dead letters. */
   readonly isBroadcast: boolean
   /** After so many deliveries more than the first, a message becomes a dead letter. */
   readonly reconsumeTimesMax: number
   readonly logger: Logger
 }
-
-/** Delay level by which a listener makes a message a dead letter at once. */
-const TO_DEAD_LETTERS = -1
 
 /** Logs the messages that a listener fails to consume: which, why, and what happens to them. */
 export class ListenerLog {
@@ -42,12 +40,11 @@ export class ListenerLog {
     const dead = messages.filter((pulled) => this.#isLast(pulled, context))
     if (dead.length > 0) {
       const why = fault ?? "the listener returned 'later'"
-      this.#log.warn(`dead ${topicOf(dead)}`, `${this.#nameOf(dead)}: ${why}; now a dead letter`)
+      const end = this.#options.isBroadcast ? 'it is not delivered again' : 'now a dead letter'
+      this.#log.warn(`dead ${topicOf(dead)}`, `${this.#nameOf(dead)}: ${why}; ${end}`)
     } else if (fault !== undefined) {
-      const { isBroadcast } = this.#options
-      const next = isBroadcast ? 'it is not delivered again' : 'it is delivered again later'
       const kind = `${outcome.kind} ${topicOf(messages)}`
-      this.#log.warn(kind, `${this.#nameOf(messages)}: ${fault}; ${next}`)
+      this.#log.warn(kind, `${this.#nameOf(messages)}: ${fault}; it is delivered again later`)
     }
   }
 
@@ -64,8 +61,7 @@ export class ListenerLog {
   }
 
   #isLast({ message }: PulledMessage, { delayLevel }: ConsumeContext): boolean {
-    const { isBroadcast, isOrderly, reconsumeTimesMax } = this.#options
-    if (isBroadcast) return false
+    const { isOrderly, reconsumeTimesMax } = this.#options
     if (!isOrderly && delayLevel <= TO_DEAD_LETTERS) return true
     return message.reconsumeTimes >= reconsumeTimesMax
   }

@@ -141,7 +141,7 @@ export class PushConsumer extends BackgroundLifecycle {
         filter,
       ]),
     )
-    // Broadcast messages are not delivered again, and have no retry topic.
+    // Broadcast messages are retried here, and have no retry topic.
     if (config.messageModel === 'clustering') filters.set(retryTopicOf(config.group), '*')
     try {
       await consumer.#member.store.load()

@@ -36,8 +36,8 @@ export interface ConsumeContext {
   /** Queue that the messages come from. */
   readonly queue: MessageQueue
   /** Delay after `'later'`: a level of the broker's table of delays. With 0 the broker chooses,
-   *  longer each time; with -1 the messages become dead letters at once. Popped messages use
-   *  RocketMQ's default table. Not used with `consumeMode: 'orderly'`. @default 0 */
+   *  longer each time; with -1 the messages become dead letters at once. Popped and broadcast
+   *  messages use RocketMQ's default table. Not used with `consumeMode: 'orderly'`. @default 0 */
   delayLevel: number
   /** Pause of the queue after `'later'` with `consumeMode: 'orderly'`, 10 to 30000 milliseconds. At
    *  first it is -1, which means the consumer's `suspendMs`. */
@@ -90,6 +90,7 @@ export interface PushConsumerOptions extends ConsumerOptions, LiteOptions {
    *  @default 30000 (RocketMQ `popInvisibleTime`) */
   readonly invisibleMs?: number | undefined
   /** Pause of a queue after `'later'` with `consumeMode: 'orderly'`, 10 to 30000 milliseconds.
+   *  Otherwise the delay of a broadcast message's first retry, which doubles up to 30000.
    *  @default 1000 (RocketMQ `suspendCurrentQueueTimeMillis`) */
   readonly suspendMs?: number | undefined
   /** Interval at which the locks of queues are renewed with `consumeMode: 'orderly'`, in
@@ -109,7 +110,8 @@ export interface PushConsumerOptions extends ConsumerOptions, LiteOptions {
    *  @default 262144 (RocketMQ `pullBatchSizeInBytes`) */
   readonly pullBytesMax?: number | undefined
   /** Largest distance between the offsets of a queue that are pulled and not consumed. Not used
-   *  with `consumeMode: 'orderly'`. @default 2000 (RocketMQ `consumeConcurrentlyMaxSpan`) */
+   *  with `consumeMode: 'orderly'`.
+   *  @default 2000 (RocketMQ `consumeConcurrentlyMaxSpan`), and 1000000 with broadcasting */
   readonly queueSpanMax?: number | undefined
   /** Largest number of messages of all queues that are pulled and not consumed. Each queue has an
    *  equal part; -1 means no limit. @default -1 (RocketMQ `pullThresholdForTopic`) */
@@ -123,8 +125,9 @@ export interface PushConsumerOptions extends ConsumerOptions, LiteOptions {
    *  `consumeMode: 'orderly'` it only aborts `context.signal`.
    *  @default 900000 (RocketMQ `consumeTimeout`, in minutes) */
   readonly consumeTimeoutMs?: number | undefined
-  /** Number of times that a message is delivered again before it becomes a dead letter. -1 means
-   *  16, and no limit with `consumeMode: 'orderly'`. @default -1 (RocketMQ `maxReconsumeTimes`) */
+  /** Number of times that a message is delivered again before it becomes a dead letter, or is
+   *  dropped with broadcasting. -1 means 16, and no limit with `consumeMode: 'orderly'`.
+   *  @default -1 (RocketMQ `maxReconsumeTimes`) */
   readonly reconsumeTimesMax?: number | undefined
   /** Time for which `close` waits for calls of the listener, in milliseconds. @default 10000 */
   readonly closeTimeoutMs?: number | undefined
@@ -162,6 +165,9 @@ export const SUSPEND_MS_MAX = 30_000
 const RECONSUME_TIMES_CONCURRENTLY = 16
 const RECONSUME_TIMES_UNLIMITED = 0x7fff_ffff
 
+/** Lets a broadcast queue go on while one of its messages waits for a retry. */
+const BROADCAST_DEFAULTS = Object.freeze({ ...PUSH_CONSUMER_DEFAULTS, queueSpanMax: 1_000_000 })
+
 /** Properties of a push consumer for administrators, by Java's names
  *  (Java: ConsumerRunningInfo, DefaultMQPushConsumer). */
 export function pushPropertiesOf(config: PushConsumerConfig): ReadonlyMap<string, string> {
@@ -194,7 +200,8 @@ export function reconsumeTimesMaxOf(config: PushConsumerConfig): number {
 
 /** @throws {ClientError} `CLIENT_OPTION_INVALID` */
 export function parsePushConsumerOptions(options: PushConsumerOptions): PushConsumerConfig {
-  const defaults = consumerDefaultsFor(options, PUSH_CONSUMER_DEFAULTS)
+  const isBroadcast = options?.messageModel === 'broadcasting'
+  const defaults = consumerDefaultsFor(options, isBroadcast ? BROADCAST_DEFAULTS : PUSH_CONSUMER_DEFAULTS)
   const config = withLiteTopics(inNamespace(parseClientOptions(options, defaults)), options)
   checkConsumerConfig(config)
   requirePositive(config, [

@@ -103,7 +103,8 @@ function optionsOf(
     consumeMode: request.mode,
     messageModel: request.model,
     allocateStrategy: strategy === undefined ? undefined : strategies[strategy],
-    reconsumeTimesMax: request.maxReconsumeTimes,
+    // Java's client retries no broadcast message.
+    reconsumeTimesMax: request.model === 'broadcasting' ? 0 : request.maxReconsumeTimes,
     batchSizeMax: request.batchSizeMax,
     pullCountMax: request.pullCountMax,
     consumeConcurrency: request.concurrency ?? 4,

@@ -98,6 +98,41 @@ test.each(['concurrently', 'orderly'] as const)(
   },
 )
 
+test('a failed message is retried up to reconsumeTimesMax', async () => {
+  place.append('bad')
+  const tries: number[] = []
+  await place.start({
+    ...broadcast(),
+    suspendMs: 10,
+    reconsumeTimesMax: 2,
+    persistIntervalMs: 10,
+    logger: silentLogger,
+    onMessage: async ([message]) => {
+      tries.push(message!.reconsumeTimes)
+      return 'later'
+    },
+  })
+  await expect.poll(() => readFileSync(fileOf('10.0.0.1@DEFAULT'), 'utf8')).toContain('}:1')
+  expect(tries).toEqual([0, 1, 2])
+})
+
+test('a message that waits for its retry stops no later one, and outlasts a restart', async () => {
+  place.append('bad', ...Array(2_100).fill('good'))
+  let count = 0
+  const consumer = await place.start({
+    ...broadcast(),
+    suspendMs: 30_000,
+    onMessage: async ([message]) => {
+      count += 1
+      return message!.body.toString() === 'bad' ? 'later' : 'success'
+    },
+  })
+  await expect.poll(() => count).toBe(2_101)
+  await consumer.close()
+  const bodies = await place.collect(broadcast())
+  await expect.poll(() => bodies[0]).toBe('bad')
+})
+
 test('the offset file of a Java client is used', async () => {
   const java = readFileSync(join(packageRoot, 'test/fixtures/client/offsets-5.5.0.json'))
   const file = fileOf('java@DEFAULT')
