@@ -1,5 +1,6 @@
 import { describeError } from '../../engine/base/errors.ts'
 import { isLightName } from '../../engine/format/light-names.ts'
+import { MISSING_TOPIC } from '../client/consumer/rebalancer.ts'
 import {
   ClientError,
   type ConsumeFrom,
@@ -99,6 +100,8 @@ export class WaitNotice {
   }
 
   #warn(message: string): void {
+    // The notice of the wait names the topic.
+    if (message.startsWith(MISSING_TOPIC)) return
     const advice = credentialsAdvice(message)
     if (advice !== undefined) this.#rejection ??= `${message}: ${advice}`
     if (this.#rejection !== undefined || message === this.#warning) return

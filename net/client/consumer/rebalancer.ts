@@ -1,3 +1,4 @@
+import { performance } from '../../../engine/base/real-timers.ts'
 import { ConsumerList, GetConsumerListByGroupRequestHeader } from '../../protocol/consumer-list.ts'
 import { encodeHeaderFields } from '../../protocol/header-table.ts'
 import { decodeBody } from '../../protocol/json-shape.ts'
@@ -8,6 +9,7 @@ import type { ClientInstance } from '../instance/client-instance.ts'
 import { inParallel } from '../instance/in-parallel.ts'
 import { PeriodicTask } from '../instance/periodic-task.ts'
 import type { MessageQueue } from '../message/message-queue.ts'
+import { isRetryTopic } from '../message/resource-name.ts'
 
 /** Options of a {@link Rebalancer}. */
 export interface RebalancerOptions {
@@ -31,6 +33,11 @@ type Members = Map<string, Promise<readonly string[]>>
 const INCOMPLETE_MS_MIN = 100
 const INCOMPLETE_MS_MAX = 1_000
 
+/** A consumer often starts just before its topic's first message, or before its broker. */
+const MISSING_MS = 5_000
+/** The start of the warning about a topic without a route. */
+export const MISSING_TOPIC = 'no running broker has the topic'
+
 /**
  * Computes at an interval which queues this member of a group consumes. RocketMQ: `RebalanceImpl`,
  * `RebalanceService`.
@@ -40,6 +47,8 @@ export class Rebalancer {
   readonly #task: PeriodicTask
   /** Number of incomplete rebalances in a row. */
   #incompleteCount = 0
+  /** By missing topic, the time of its report; infinite after that. */
+  readonly #missing = new Map<string, number>()
 
   constructor(options: RebalancerOptions) {
     const { instance, intervalMs } = options
@@ -87,13 +96,26 @@ export class Rebalancer {
     const { assign, group, instance, isShared, strategy } = this.#options
     const { routes } = instance
     const route = routes.get(topic) ?? (await routes.refresh(topic))
-    // The topic does not exist yet. Brokers create retry topics with the first heartbeat.
-    if (route === undefined || route.isTemplate) return false
+    if (route === undefined || route.isTemplate) {
+      this.#reportMissing(topic)
+      return false
+    }
+    this.#missing.delete(topic)
     if (!isShared(topic)) return assign(topic, route.readQueues)
     const clientIds = await this.#memberIds(topic, members)
     const { clientId } = instance
     const share = shareOf(strategy, { group, clientId, queues: route.readQueues, clientIds })
     return (await assign(topic, share)) && clientIds.includes(instance.clientId)
+  }
+
+  #reportMissing(topic: string): void {
+    // Brokers create retry topics with the first heartbeat.
+    if (isRetryTopic(topic)) return
+    const nowMs = performance.now()
+    if (nowMs < this.#missing.getOrInsert(topic, nowMs + MISSING_MS)) return
+    this.#missing.set(topic, Number.POSITIVE_INFINITY)
+    const { group, instance } = this.#options
+    instance.config.logger.warn(`${MISSING_TOPIC} ${topic}: group ${group} waits until it exists`)
   }
 
   /** The client ids of the group, from any broker of the topic: each of them knows all members. */

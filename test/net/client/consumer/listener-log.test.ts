@@ -6,7 +6,8 @@
 import { expect, test, vi } from 'vitest'
 import type { Logger, MessageListener } from '../../../../net/client/index.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
-import { createResponse } from '../../../../net/remoting/remoting-command.ts'
+import { createResponse, type RemotingCommand } from '../../../../net/remoting/remoting-command.ts'
+import { TestClock } from '../../../helpers/test-clock.ts'
 import { GROUP, PushPlace } from './push-place.ts'
 
 const place = new PushPlace()
@@ -106,4 +107,21 @@ test('in order, a message without a result is delivered again and not committed'
   expect(seen).toEqual(['a0', 'a1', 'a2', 'a3', 'b0', 'b1', 'b2', 'b3'])
   expect(lines).toHaveLength(1)
   expect(lines[0]).toContain("instead of 'success', 'later', 'commit' or 'rollback'")
+})
+
+test('a missing topic is logged once', async () => {
+  using clock = new TestClock()
+  const { lines, logger } = notes()
+  const subscriptions = { T: '*', Oders: '*' }
+  await using _ = await place.start({ subscriptions, logger, requestTimeoutMs: 600_000 })
+  const isLookUp = ({ extFields }: RemotingCommand) => extFields.get('topic') === 'Oders'
+  const lookUps = () => place.cluster.nameServer.requests.filter(isLookUp).length
+  for (let round = 0; round < 4; round++) {
+    const count = lookUps()
+    await clock.skip(5_000)
+    await expect.poll(lookUps).toBeGreaterThan(count)
+  }
+  expect(lines).toEqual([
+    'no running broker has the topic Oders: group tests waits until it exists',
+  ])
 })
