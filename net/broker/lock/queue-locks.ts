@@ -1,16 +1,24 @@
 import type { MessageQueue } from '../../protocol/message-queue.ts'
+import type { Connection } from '../../remoting/connection.ts'
 import type { Capability } from '../base/capability.ts'
 
 /**
  * A lock expires after this time unless its owner renews it (Java: REBALANCE_LOCK_MAX_LIVE_TIME).
  */
 const LOCK_LIFETIME_MS = 60_000
+/**
+ * The same once the connection of the last renewal has ended. Clients rely on a lock for 30 s after
+ * the response, for which they wait 1 s (Java: ProcessQueue.isLockExpired). An earlier release is
+ * not safe: the owner may be alive, and not know of the end.
+ */
+const ORPHAN_LIFETIME_MS = 32_000
 /** An expired lock holds nothing, so its removal can wait. */
 const SWEPT_PER_SECOND = 5_000
 
 interface QueueLock {
   readonly clientId: string
   readonly renewedMs: number
+  readonly connection: Pick<Connection, 'status'> | undefined
 }
 
 /**
@@ -32,6 +40,7 @@ export class QueueLocks implements Capability {
     queues: readonly MessageQueue[],
     clientId: string,
     nowMs: number,
+    connection?: QueueLock['connection'],
   ): MessageQueue[] {
     let locks = this.#locks.get(group)
     if (locks === undefined) {
@@ -44,7 +53,7 @@ export class QueueLocks implements Capability {
       const holder = locks.get(key)
       const isOthers = holder !== undefined && holder.clientId !== clientId
       if (isOthers && !isExpired(holder, nowMs)) continue
-      locks.set(key, { clientId, renewedMs: nowMs })
+      locks.set(key, { clientId, renewedMs: nowMs, connection })
       held.push(queue)
     }
     return held
@@ -89,6 +98,8 @@ function keyOf({ topic, brokerName, queueId }: MessageQueue): string {
   return `${topic}@${brokerName}@${queueId}`
 }
 
-function isExpired(lock: QueueLock, nowMs: number): boolean {
-  return nowMs - lock.renewedMs > LOCK_LIFETIME_MS
+function isExpired({ connection, renewedMs }: QueueLock, nowMs: number): boolean {
+  return (
+    nowMs - renewedMs > (connection?.status === 'closed' ? ORPHAN_LIFETIME_MS : LOCK_LIFETIME_MS)
+  )
 }

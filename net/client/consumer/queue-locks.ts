@@ -28,7 +28,16 @@ interface QueueLock {
   confirmedAtMs: number
 }
 
-/** Time for which a lock counts as held after a request. Brokers keep it for twice as long
+/** A queue that brokers do not grant, with the times of the first and the last refusal. */
+interface LockWait {
+  readonly sinceMs: number
+  lastMs: number
+  isReported: boolean
+}
+
+/** A running member gives a queue up sooner. A longer pause between two requests ends a wait. */
+const USUAL_WAIT_MS = 5_000
+/** Time for which a lock counts as held after a request. Brokers keep it for longer
  *  (Java: ProcessQueue.REBALANCE_LOCK_MAX_LIVE_TIME, RebalanceLockManager). */
 const LOCK_RELIED_ON_MS = 30_000
 /** Java: RebalanceImpl.lock, unlock. */
@@ -54,6 +63,7 @@ export class QueueLocks {
   readonly #lastRequests = new Map<string, Promise<unknown>>()
   /** By broker, so that the requests that wait for one delay no renewal at another. */
   readonly #renewTasks = new Map<string, PeriodicTask>()
+  readonly #waits = new Map<string, LockWait>()
   #isStopped = false
 
   constructor(options: QueueLocksOptions) {
@@ -140,11 +150,36 @@ export class QueueLocks {
       const held = queues.filter((queue) => granted.has(queueKey(queue)))
       for (const queue of held) this.#locks.set(queueKey(queue), lockOf(queue, sentMs))
       this.#startRenewals(brokerName)
+      for (const key of granted) this.#waits.delete(key)
+      this.#noteRefused(queues.map(queueKey).filter((key) => !granted.has(key)))
       return held
     } catch (error) {
       this.#warn(`no locks from ${brokerName}`, error)
       return []
     }
+  }
+
+  /** Logs each long wait once. */
+  #noteRefused(keys: readonly string[]): void {
+    const nowMs = performance.now()
+    const overdue: string[] = []
+    for (const key of keys) {
+      const known = this.#waits.get(key)
+      const isNew = known === undefined || nowMs - known.lastMs > USUAL_WAIT_MS
+      const wait = isNew ? { sinceMs: nowMs, lastMs: nowMs, isReported: false } : known
+      wait.lastMs = nowMs
+      this.#waits.set(key, wait)
+      if (wait.isReported || nowMs - wait.sinceMs < USUAL_WAIT_MS) continue
+      wait.isReported = true
+      overdue.push(key)
+    }
+    if (overdue.length === 0) return
+    const { group, instance } = this.#options
+    const others = overdue.length > 1 ? ` and ${overdue.length - 1} more` : ''
+    instance.config.logger.warn(
+      `another member of group ${group} has the lock of ${overdue[0]}${others}: this consumer ` +
+        "waits until that member's listener has returned, or at most 60 s if it is dead",
+    )
   }
 
   async #tryRenew(brokerName: string, queues: readonly MessageQueue[]): Promise<boolean> {

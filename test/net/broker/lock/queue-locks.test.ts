@@ -43,6 +43,13 @@ test('a lock that is renewed lives on, one that is not falls to who asks', () =>
   expect(locks.lock('shop', [zero], 'a', lastMs + 1)).toEqual([])
 })
 
+test('the lock of a lost connection ends as soon as its owner cannot rely on it', () => {
+  locks.lock('shop', [zero], 'a', START_MS, { status: 'closed' })
+  locks.lock('shop', [one], 'a', START_MS, { status: 'open' })
+  expect(locks.lock('shop', [zero, one], 'b', START_MS + 31_000)).toEqual([])
+  expect(locks.lock('shop', [zero, one], 'b', START_MS + 33_000)).toEqual([zero])
+})
+
 test('only its owner gives a lock back', () => {
   locks.lock('shop', [zero], 'a', START_MS)
   locks.unlock('shop', [zero], 'b')
