@@ -205,6 +205,8 @@ export class SendAttempts {
   /** Does the same as {@link succeeded} after a failure. */
   failed({ afterHooks, queue, startedMs }: SendAttempt, error: Error): void {
     afterHooks?.({ error })
+    // The route of a new topic would be forgotten between two attempts, with its addresses.
+    this.#instance.routes.noteSend(queue.topic)
     this.#note(queue, startedMs, error)
   }
 
