@@ -1,3 +1,5 @@
+import { ClientError } from '../client/message/client-error.ts'
+
 /** The number of a message in the input, and its name for people: `line 17`. */
 export interface Place {
   readonly number: number
@@ -35,16 +37,20 @@ export class SendTally {
 
   /** `, all up to line 48 but 17, 20-22`: the lines to continue with. */
   progress(): string {
-    if (this.#last === undefined || this.sentCount === 0) return ''
-    const missing = rangesOf(this.#failures.map(({ place }) => place.number))
-    return `, all up to ${this.#last.name}${missing === '' ? '' : ` but ${missing}`}`
+    const open = this.#failures.filter(
+      ({ error }) => error instanceof ClientError && error.mayBeStored,
+    )
+    const doubt = open.length === 0 ? '' : `; perhaps stored all the same: ${rangesOf(open)}`
+    if (this.#last === undefined || this.sentCount === 0) return doubt
+    const missing = rangesOf(this.#failures)
+    return `, all up to ${this.#last.name}${missing === '' ? '' : ` but ${missing}`}${doubt}`
   }
 }
 
-/** `17, 20-22` for sorted numbers. */
-function rangesOf(numbers: readonly number[]): string {
+/** `17, 20-22` for sorted failures. */
+function rangesOf(failures: readonly Failure[]): string {
   const ranges: [first: number, last: number][] = []
-  for (const number of numbers) {
+  for (const { number } of failures.map(({ place }) => place)) {
     const range = ranges.at(-1)
     if (range !== undefined && range[1] === number - 1) range[1] = number
     else ranges.push([number, number])

@@ -212,6 +212,7 @@ export class BrokerCalls {
       }
       addNamespaceV2(request, this.#options.namespaceV2)
       connection.call(request, timeoutMs, call)
+      call.isWritten = true
     } catch (error) {
       call.reject(toClientError(error, `broker ${connection.remoteAddress}`))
     }

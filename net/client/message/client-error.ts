@@ -1,4 +1,4 @@
-import { AgenaError } from '../../../engine/base/errors.ts'
+import { AgenaError, describeError } from '../../../engine/base/errors.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import type { BatchSendResult, SendResult } from './message.ts'
 
@@ -30,7 +30,7 @@ export type ClientErrorCode =
   /** A hook of `forbiddenHooks` stopped the send. Its own error is the `cause`. */
   | 'CLIENT_SEND_FORBIDDEN'
   /** A broker cannot be reached, or the connection ended before its response. Check the network and
-   *  the address that the broker registers (`brokerIP1`); a message may be stored all the same. */
+   *  the address that the broker registers (`brokerIP1`). A send has `mayBeStored`. */
   | 'CLIENT_BROKER_UNREACHABLE'
   /** A broker or name server responded with an error. Look up `responseCode`; the message has the
    *  server's remark. */
@@ -50,8 +50,8 @@ export type ClientErrorCode =
    * The response of a server cannot be read. Check that the address is that of a RocketMQ server.
    */
   | 'CLIENT_RESPONSE_INVALID'
-  /** Time ran out before the response came. Allow more time. A message may be stored all the same:
-   *  send it again only if duplicates do no harm. */
+  /** Time ran out before the response came. Allow more time. If a send has `mayBeStored`, repeat it
+   *  only where duplicates do no harm. */
   | 'CLIENT_TIMEOUT'
   /** No reply to a request came in time. Check that a consumer replies, or allow more time. */
   | 'CLIENT_REPLY_TIMEOUT'
@@ -83,6 +83,7 @@ export interface ClientErrorFacts {
   readonly brokersTried?: readonly string[] | undefined
   readonly batchesStored?: readonly BatchSendResult[] | undefined
   readonly result?: SendResult | undefined
+  readonly mayBeStored?: boolean | undefined
   readonly cause?: unknown
 }
 
@@ -97,6 +98,10 @@ export class ClientError extends AgenaError<ClientErrorCode> {
   readonly batchesStored: readonly BatchSendResult[]
   /** The stored message with `CLIENT_SEND_NOT_DURABLE`. A batch has its ids joined by commas. */
   readonly result: SendResult | undefined
+  /** Whether a broker may have stored the message of a failed send, so that another send can cause
+   *  a duplicate. When it is false, no attempt has stored it. For a batch, it is about the part
+   *  that failed. */
+  readonly mayBeStored: boolean
 
   constructor(code: ClientErrorCode, message: string, facts: ClientErrorFacts = {}) {
     super(code, message, facts.cause === undefined ? undefined : { cause: facts.cause })
@@ -104,7 +109,17 @@ export class ClientError extends AgenaError<ClientErrorCode> {
     this.brokersTried = facts.brokersTried ?? []
     this.batchesStored = facts.batchesStored ?? []
     this.result = facts.result
+    this.mayBeStored = facts.mayBeStored ?? facts.result !== undefined
   }
+}
+
+/** @internal The error for a send of which an attempt may have stored the message. */
+export function perhapsStored(error: ClientError): ClientError {
+  if (error.mayBeStored) return error
+  // Several sends may fail with the same error.
+  const { brokersTried, cause, code, responseCode } = error
+  const message = `${describeError(error)}; the message may be stored all the same`
+  return new ClientError(code, message, { brokersTried, cause, mayBeStored: true, responseCode })
 }
 
 /** @internal The error for a message that is stored with another status than `SEND_OK`. */

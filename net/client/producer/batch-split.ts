@@ -78,11 +78,12 @@ function partFailed(
 ): ClientError {
   const part = batchesStored.length + 1
   const message = `part ${part} of ${partCount} of a batch: ${describeError(cause)}`
-  const { brokersTried, code, responseCode, result } = cause
+  const { brokersTried, code, mayBeStored, responseCode, result } = cause
   return new ClientError(code, message, {
     batchesStored,
     brokersTried,
     cause,
+    mayBeStored,
     responseCode,
     result,
   })

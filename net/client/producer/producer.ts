@@ -153,7 +153,7 @@ export class Producer extends BackgroundLifecycle {
    * Sends a message and resolves when it is stored, flushed and replicated as the broker's settings
    * demand. Queues are used by round robin, and a failed send is tried again on other brokers,
    * unless `options` choose a queue. The body may change when the call has resolved or failed.
-   * After a timeout, the message may still be stored.
+   * After a failure, `mayBeStored` of the error says whether a broker may have the message.
    * @throws {ClientError} `CLIENT_MESSAGE_ILLEGAL`, `CLIENT_OPTION_INVALID`,
    *   `CLIENT_SEND_FORBIDDEN`, `CLIENT_SEND_NOT_DURABLE`, `CLIENT_TOPIC_NOT_FOUND`, and as any
    *   request

@@ -20,7 +20,7 @@ import { replyTopicOf } from '../../protocol/system-topics.ts'
 import { createResponse, type RemotingCommand } from '../../remoting/remoting-command.ts'
 import type { RequestHandler } from '../../remoting/request-routes.ts'
 import { describeGiven } from '../instance/given-values.ts'
-import { ClientError } from '../message/client-error.ts'
+import { ClientError, perhapsStored } from '../message/client-error.ts'
 import { decompress } from '../message/decompress.ts'
 import type { Message, ReceivedMessage, SendOptions } from '../message/message.ts'
 import { showInJson } from '../message/property-reader.ts'
@@ -196,8 +196,9 @@ function replyOf(
 
 function tooLate(topic: string, timeoutMs: number, isSent: boolean): ClientError {
   if (!isSent) {
-    return new ClientError('CLIENT_TIMEOUT', `request to ${topic} not sent in ${timeoutMs} ms`)
+    const message = `the send of a request to ${topic} has not ended in ${timeoutMs} ms`
+    return perhapsStored(new ClientError('CLIENT_TIMEOUT', message))
   }
   const message = `no reply to a request to ${topic} came in ${timeoutMs} ms`
-  return new ClientError('CLIENT_REPLY_TIMEOUT', message)
+  return new ClientError('CLIENT_REPLY_TIMEOUT', message, { mayBeStored: true })
 }

@@ -43,7 +43,7 @@ export interface AttemptListener {
   readonly attemptDeadlineMs: number | undefined
   /** The `receipt` of a batch has all its ids, joined by commas. A one-way send has none. */
   stored(receipt: SendResult | undefined): void
-  failed(error: Error): void
+  failed(error: Error, mayBeStored: boolean): void
 }
 
 const STATUS_BY_CODE: ReadonlyMap<number, SendStatus> = new Map<number, SendStatus>([
@@ -57,6 +57,8 @@ const STATUS_BY_CODE: ReadonlyMap<number, SendStatus> = new Map<number, SendStat
 export const REJECTED = '[REJECTREQUEST]'
 /** Remark of a master whose slaves are too few (Java: SendMessageProcessor). */
 const TOO_FEW_REPLICAS = 'in-sync replicas not enough'
+/** In the remark of a broker whose disk has reached the limit for sends. */
+const DISK_FULL = 'STORE_SPACE_SHORT'
 
 /** Remarks for a queue id beyond the topic's: Java's (AbstractSendMessageProcessor) and Agena's. */
 const NO_SUCH_QUEUE = /request queueId\[\d+\] is illegal|sent to queue \d+, but/
@@ -64,6 +66,18 @@ const NO_SUCH_QUEUE = /request queueId\[\d+\] is illegal|sent to queue \d+, but/
 /** Whether a broker has rejected a send, and stored nothing, because it lacks the queue. */
 export function isQueueMissing({ code, message }: ClientError): boolean {
   return code === 'CLIENT_REQUEST_REFUSED' && NO_SUCH_QUEUE.test(message)
+}
+
+/**
+ * Whether a response shows that the broker has stored nothing. Two codes also follow a write: when
+ * the flush fails, or a master loses its role while the send waits for replicas.
+ */
+function isRejectedUnstored(error: Error): boolean {
+  if (!(error instanceof ClientError) || error.code !== 'CLIENT_REQUEST_REFUSED') return false
+  const { message, responseCode } = error
+  if (responseCode === ResponseCode.SERVICE_NOT_AVAILABLE) return message.includes(DISK_FULL)
+  if (responseCode !== ResponseCode.SYSTEM_ERROR) return true
+  return message.includes(TOO_FEW_REPLICAS) || isQueueMissing(error)
 }
 
 /** Makes the attempts of one producer, and records how its brokers do. */
@@ -383,7 +397,7 @@ class SendAttempt extends PromptCall {
   protected override failed(cause: Error): void {
     const error = toClientError(cause, `broker ${this.address}`)
     this.#owner.failed(this, error)
-    this.listener.failed(error)
+    this.listener.failed(error, this.isWritten && !isRejectedUnstored(error))
   }
 }
 

@@ -7,7 +7,7 @@ import { AsyncScope } from '../instance/async-scope.ts'
 import type { ClientCounters } from '../instance/client-stats.ts'
 import { isServerAway, reachedNoBroker } from '../instance/remote-failure.ts'
 import { retryPauseMs } from '../instance/retry-while-away.ts'
-import { ClientError, notDurable } from '../message/client-error.ts'
+import { ClientError, notDurable, perhapsStored } from '../message/client-error.ts'
 import type { SendResult } from '../message/message.ts'
 import type { MessageQueue } from '../message/message-queue.ts'
 import { type BodyCopies, needsCopy } from './body-copies.ts'
@@ -92,6 +92,7 @@ export class Send implements AttemptListener {
   /** Number of attempts after which the message may be stored, or that a broker refused. */
   #failureCount = 0
   #pauseCount = 0
+  #mayBeStored = false
   #lastError: ClientError | undefined
   /** Result of an attempt that stored the message with another status than `SEND_OK`. */
   #unsafe: SendResult | undefined
@@ -167,7 +168,8 @@ export class Send implements AttemptListener {
     this.#tryElsewhere()
   }
 
-  failed(error: Error): void {
+  failed(error: Error, mayBeStored: boolean): void {
+    this.#mayBeStored ||= mayBeStored
     if (!(error instanceof ClientError)) return this.reject(error)
     if (this.#owner.config.retryCountMax > 0 && isQueueMissing(error)) return this.#missed(error)
     if (this.#isOrdered) return this.#failedInOrder(error)
@@ -187,7 +189,8 @@ export class Send implements AttemptListener {
   }
 
   reject(error: Error): void {
-    this.#outcome.reject(error)
+    const isOpen = this.#mayBeStored && error instanceof ClientError
+    this.#outcome.reject(isOpen ? perhapsStored(error) : error)
     this.#end(false)
   }
 

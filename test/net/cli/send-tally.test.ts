@@ -1,6 +1,7 @@
 /** Goal: an interrupted input can be continued with no message left out or sent twice. */
 import { expect, test } from 'vitest'
 import { SendTally } from '../../../net/cli/send-tally.ts'
+import { ClientError } from '../../../net/client/index.ts'
 
 const line = (number: number) => ({ number, name: `line ${number}` })
 
@@ -20,4 +21,12 @@ test('where nothing was sent there is nothing to go on from', () => {
   tally.begin(line(1))
   tally.fail(line(1), new Error('no'))
   expect(tally.progress()).toBe('')
+})
+
+test('failed messages that may be stored are named', () => {
+  const tally = new SendTally()
+  for (const number of [1, 2, 3]) {
+    tally.fail(line(number), new ClientError('CLIENT_TIMEOUT', 'late', { mayBeStored: number < 3 }))
+  }
+  expect(tally.progress()).toBe('; perhaps stored all the same: 1-2')
 })

@@ -66,3 +66,37 @@ test('stats count messages, retries and durations', async () => {
   expect(latency.buckets[0]!.count).toBeLessThan(2)
   expect(latency.sumMs).toBeGreaterThan(1)
 })
+
+test.each([
+  [ResponseCode.MESSAGE_ILLEGAL, 'too long', false],
+  [ResponseCode.SYSTEM_BUSY, 'busy', false],
+  [ResponseCode.SERVICE_NOT_AVAILABLE, 'the disk is full (STORE_SPACE_SHORT)', false],
+  [ResponseCode.SERVICE_NOT_AVAILABLE, 'another broker is the master now', true],
+])('after code %i, "%s", mayBeStored is %s', async (code, remark, mayBeStored) => {
+  reject(1, code, remark)
+  const producer = await place.start({ retryCountMax: 0 })
+  await expect(producer.send(REJECTED)).rejects.toMatchObject({ responseCode: code, mayBeStored })
+})
+
+test('a lost response leaves the outcome open, whatever later attempts get', async () => {
+  let count = 0
+  for (const broker of place.cluster.brokers) {
+    broker.on(RequestCode.SEND_MESSAGE_V2, (request, connection) => {
+      if (count++ > 0) return createResponse(request, ResponseCode.MESSAGE_ILLEGAL)
+      void connection.destroy(new Error('cut'))
+      return undefined
+    })
+  }
+  await expect((await place.start()).send(REJECTED)).rejects.toMatchObject({
+    responseCode: ResponseCode.MESSAGE_ILLEGAL,
+    mayBeStored: true,
+    message: expect.stringMatching(/; the message may be stored all the same$/),
+  })
+})
+
+test('a send that reaches no broker is certainly not stored', async () => {
+  const producer = await place.start({ retryCountMax: 0 })
+  await producer.fetchQueues('T')
+  for (const broker of place.cluster.brokers) await broker.stop()
+  await expect(producer.send(REJECTED)).rejects.toMatchObject({ mayBeStored: false })
+})
