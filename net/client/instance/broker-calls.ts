@@ -10,6 +10,7 @@ import { addNamespaceV2 } from '../message/namespace.ts'
 import type { ClientLog } from './client-log.ts'
 import { PromptCall, SilenceWatch } from './prompt-calls.ts'
 import { isUnreachable, refusal, toClientError } from './remote-failure.ts'
+import { WriteLines } from './write-lines.ts'
 
 /** Options of {@link BrokerCalls}. */
 export interface BrokerCallsOptions {
@@ -45,6 +46,7 @@ export class BrokerCalls {
   readonly #addresses = new WeakMap<Connection, string>()
   readonly #connecting = new Set<Connecting>()
   readonly #watch: SilenceWatch
+  readonly #lines = new WriteLines()
 
   constructor(options: BrokerCallsOptions) {
     this.#options = options
@@ -57,9 +59,20 @@ export class BrokerCalls {
     return open.map(([address]) => address)
   }
 
-  /** @internal Whether a call to `address` writes its request before it returns. */
+  /** @internal Whether a call to `address` takes its place in the connection before it returns. */
   isConnected(address: string): boolean {
     return this.#registeredConnection(address) !== undefined
+  }
+
+  /** @internal Whether any request waits for room in its connection. */
+  get isAnyCrowded(): boolean {
+    return !this.#lines.isEmpty
+  }
+
+  /** @internal Whether a request to `address` would wait for room in its connection. */
+  isCrowded(address: string): boolean {
+    const connection = this.#registeredConnection(address)
+    return connection !== undefined && this.#lines.mustWait(connection)
   }
 
   /** Address of the broker at the other end of a connection; undefined for a name server. */
@@ -140,14 +153,26 @@ export class BrokerCalls {
     throw refusal(response, `broker ${address}`)
   }
 
-  /** Sends `request` as one-way. @throws {ClientError} as {@link invoke} */
-  async invokeOneway(address: string, request: RemotingCommand): Promise<void> {
+  /**
+   * Sends `request` as one-way.
+   * @param timeoutMs limits the wait for room in the connection
+   * @throws {ClientError} as {@link invoke}
+   */
+  async invokeOneway(
+    address: string,
+    request: RemotingCommand,
+    timeoutMs = this.#options.timeoutMs,
+  ): Promise<void> {
     const connection =
       this.#registeredConnection(address) ??
       (await this.#connection(address, this.#options.timeoutMs))
     addNamespaceV2(request, this.#options.namespaceV2)
     try {
-      connection.invokeOneway(request)
+      if (!this.#lines.mustWait(connection)) return connection.invokeOneway(request)
+      await new Promise<void>((resolve, fail) => {
+        const write = (): void => resolve(Promise.try(() => connection.invokeOneway(request)))
+        this.#lines.wait(connection, timeoutMs, { write, fail })
+      })
     } catch (error) {
       throw toClientError(error, `broker ${address}`)
     }
@@ -200,6 +225,19 @@ export class BrokerCalls {
 
   /** Never throws: failures go to `call`. */
   #callOver(
+    connection: Connection,
+    request: RemotingCommand,
+    timeoutMs: number,
+    call: PromptCall,
+  ): void {
+    if (!this.#lines.mustWait(connection)) return this.#write(connection, request, timeoutMs, call)
+    this.#lines.wait(connection, timeoutMs, {
+      write: (leftMs) => this.#write(connection, request, leftMs, call),
+      fail: (error) => call.reject(error),
+    })
+  }
+
+  #write(
     connection: Connection,
     request: RemotingCommand,
     timeoutMs: number,

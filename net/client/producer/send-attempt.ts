@@ -125,6 +125,16 @@ export class SendAttempts {
     }
   }
 
+  /** The queues whose connections have room; all if none has. A broker that hangs has none. */
+  withRoom(queues: readonly MessageQueue[]): readonly MessageQueue[] {
+    const { brokers, routes } = this.#instance
+    if (!brokers.isAnyCrowded) return queues
+    const free = queues.filter(
+      ({ brokerName }) => !brokers.isCrowded(routes.masterAddress(brokerName) ?? ''),
+    )
+    return free.length > 0 ? free : queues
+  }
+
   /** Calls `onEnd` after `ms`, or as soon as a route changes. */
   pause(ms: number, onEnd: PauseEnd): void {
     this.#instance.masterSearch.pause(ms, onEnd)
@@ -140,13 +150,15 @@ export class SendAttempts {
   async startOneway(
     queue: MessageQueue,
     message: OutgoingMessage,
+    timeoutMs: number,
     listener: AttemptListener,
   ): Promise<void> {
     const attempt = new SendAttempt(this, listener, queue, message, this.#startMs())
     try {
       const known = this.#instance.routes.masterAddress(queue.brokerName)
       this.#before(attempt, known ?? (await this.#foundAddressOf(queue)))
-      await this.#instance.brokers.invokeOneway(attempt.address, this.#requestOf(queue, message))
+      const request = this.#requestOf(queue, message)
+      await this.#instance.brokers.invokeOneway(attempt.address, request, timeoutMs)
     } catch (error) {
       return attempt.reject(error as Error)
     }

@@ -154,7 +154,7 @@ export class Send implements AttemptListener {
       this.#copy = copies.copy(this.message.body)
       this.message = { ...this.message, body: this.#copy }
     }
-    if (this.plan.isOneway) void attempts.startOneway(this.queue!, this.message, this)
+    if (this.plan.isOneway) void attempts.startOneway(this.queue!, this.message, timeoutMs, this)
     else attempts.start(this.queue!, this.message, timeoutMs, this)
   }
 
@@ -256,7 +256,7 @@ export class Send implements AttemptListener {
     const { retryCountMax } = config
     if (this.#failureCount > retryCountMax || leftMs <= 0) return this.#giveUp()
     const preferences = brokerPreferences(this.#tried, attempts.faults)
-    this.queue = first ?? this.#roundRobin!.next(this.queues, preferences)
+    this.queue = first ?? this.#roundRobin!.next(attempts.withRoom(this.queues), preferences)
     const { renewId } = this.message
     if (renewId !== undefined && this.#tried.length > 0) {
       this.message = { ...this.message, ...renewId() }
