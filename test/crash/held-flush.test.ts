@@ -130,6 +130,8 @@ test('one-way sends outlast a stall in which other sends are rejected', async ()
   // The connection is read on, so this follows all of them.
   await client.invoke(broker.address, requestOf(PULL, pullFields('T')), 30_000)
   expect(await broker.endOf('T', 0)).toBeLessThan(bodies.length)
+  const behind = requestOf(SEND, sendFields('T'), Buffer.from('behind'))
+  expect((await client.invoke(broker.address, behind, 30_000)).code).toBe(ResponseCode.SYSTEM_BUSY)
   flushes.release()
   await until(async () => (await broker.endOf('T', 0)) > bodies.length)
   expect((await send('last')).code).toBe(0)

@@ -13,6 +13,7 @@ import { keepBody, type RemotingCommand } from '../../remoting/remoting-command.
 import type { Allowance } from '../limits/allowance.ts'
 import { Turn } from '../limits/limiter.ts'
 import type { RateLimits, Tenant } from '../limits/rate-limits.ts'
+import type { Obstacle } from './send.ts'
 
 const QUEUE_BYTES_MAX = 16 * MIB
 const TOTAL_BYTES_MAX = 64 * MIB
@@ -29,8 +30,8 @@ export interface OnewaySend {
 
 export interface OnewayQueuesParts {
   readonly limits: Pick<RateLimits, 'toSend'>
-  /** Stores a send, or counts its failure. @returns false when it has met an obstacle */
-  readonly append: (send: OnewaySend, allowance: Allowance | undefined) => boolean
+  /** Stores a send, or counts its failure. @returns what it has to wait for */
+  readonly append: (send: OnewaySend, allowance: Allowance | undefined) => Obstacle | undefined
 }
 
 /** The waiting sends of one topic, producer group and user. */
@@ -39,7 +40,8 @@ interface Queue extends Tenant {
   readonly sends: LinkedList<OnewaySend>
   readonly pausedConnections: Set<Connection>
   bytes: number
-  retryTimer: NodeJS.Timeout | undefined
+  /** Undefined unless the first send waits for the log. */
+  stall: { readonly obstacle: Obstacle; readonly timer: NodeJS.Timeout } | undefined
 }
 
 export class OnewayQueues {
@@ -78,11 +80,9 @@ export class OnewayQueues {
     return true
   }
 
-  /** Keeps a send with a response behind a stalled queue. @returns whether it has to wait */
-  pauseBehind(tenant: Tenant, connection: Connection): boolean {
-    const queue = this.stalledCount === 0 ? undefined : this.#queues.get(keyOf(tenant))
-    queue?.pausedConnections.add(connection)
-    return queue !== undefined
+  /** What a stalled queue waits for. A send with a response must not overtake that queue. */
+  obstacleOf(tenant: Tenant): Obstacle | undefined {
+    return this.stalledCount === 0 ? undefined : this.#queues.get(keyOf(tenant))?.stall?.obstacle
   }
 
   /** Discards the sends to a deleted topic, which they would create again. */
@@ -93,7 +93,7 @@ export class OnewayQueues {
   /** Stores what still waits, whatever the limits say. */
   close(): void {
     for (const queue of this.#queues.values()) {
-      queue.sends.every((send) => this.#parts.append(send, undefined))
+      queue.sends.every((send) => this.#parts.append(send, undefined) === undefined)
       this.#close(queue)
     }
   }
@@ -107,7 +107,7 @@ export class OnewayQueues {
       sends: new LinkedList(),
       pausedConnections: new Set(),
       bytes: 0,
-      retryTimer: undefined,
+      stall: undefined,
     }
     this.#queues.set(keyOf(queue), queue)
     return queue
@@ -118,7 +118,8 @@ export class OnewayQueues {
     for (let send = sends.first; send !== undefined; send = sends.first) {
       const allowance = this.#parts.limits.toSend(queue)
       if (allowance?.blocker !== undefined) return allowance.blocker.enqueue(turn)
-      if (!this.#parts.append(send, allowance)) return this.#stall(queue)
+      const obstacle = this.#parts.append(send, allowance)
+      if (obstacle !== undefined) return this.#stall(queue, obstacle)
       sends.shift()
       turn.passed.clear()
       this.#count(queue, -bytesOf(send))
@@ -127,18 +128,19 @@ export class OnewayQueues {
     this.#close(queue)
   }
 
-  #stall(queue: Queue): void {
+  #stall(queue: Queue, obstacle: Obstacle): void {
     this.stalledCount += 1
-    queue.retryTimer = setTimeout(() => {
+    const timer = setTimeout(() => {
       this.#endStall(queue)
       this.#drain(queue)
     }, RETRY_MS).unref()
+    queue.stall = { obstacle, timer }
   }
 
   #endStall(queue: Queue): void {
-    if (queue.retryTimer === undefined) return
-    clearTimeout(queue.retryTimer)
-    queue.retryTimer = undefined
+    if (queue.stall === undefined) return
+    clearTimeout(queue.stall.timer)
+    queue.stall = undefined
     this.stalledCount -= 1
   }
 

@@ -27,6 +27,7 @@ import { FastIntake, type FastIntakeParts } from './fast/fast-intake.ts'
 import type { FastSends } from './fast/fast-sends.ts'
 import { OnewayQueues, type OnewaySend } from './oneway-queues.ts'
 import { unwrapRolled } from './rolled-send.ts'
+import type { Obstacle } from './send.ts'
 import type { SendAppender } from './send-appender.ts'
 import type { SendBacklog } from './send-backlog.ts'
 import { sendChecks } from './send-checks.ts'
@@ -131,9 +132,10 @@ export class SendHandler implements Capability {
       return this.#oneways.add(tenant, { request, header, connection }) ? undefined : HELD
     }
     if (blocker !== undefined) return this.#reject(request, connection, blocker)
-    if (this.#oneways.pauseBehind(tenant, connection)) return HELD
     try {
-      const obstacle = this.#parts.appender.append(request, header, connection, allowance)
+      const obstacle =
+        this.#oneways.obstacleOf(tenant) ??
+        this.#parts.appender.append(request, header, connection, allowance)
       if (obstacle === undefined) return undefined
       const { waits } = this.operation
       if (!isOneway(request)) waits.hold(connection, connection, obstacle)
@@ -162,15 +164,15 @@ export class SendHandler implements Capability {
   }
 
   /** As for any one-way send, a failure is only counted. */
-  #appendWaiting(send: OnewaySend, allowance: Allowance | undefined): boolean {
+  #appendWaiting(send: OnewaySend, allowance: Allowance | undefined): Obstacle | undefined {
     const { request, header, connection } = send
     try {
       const obstacle = this.#parts.appender.append(request, header, connection, allowance)
       if (obstacle !== undefined) this.operation.waits.note(obstacle)
-      return obstacle === undefined
+      return obstacle
     } catch (error) {
       this.operation.failed(header.topic, error)
-      return true
+      return undefined
     }
   }
 }

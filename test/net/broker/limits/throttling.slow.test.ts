@@ -271,14 +271,14 @@ describe('one-way sends', () => {
     await whenDelayed(1)
     using append = vi.spyOn(SendOperation.prototype, 'append').mockReturnValue('segment')
     await lift()
-    using pause = vi.spyOn(OnewayQueues.prototype, 'pauseBehind')
+    using pause = vi.spyOn(OnewayQueues.prototype, 'obstacleOf')
     const sent = tenant.client.send(tenant.name, '2', properties())
     await until(() => pause.mock.calls.length > 0)
     append.mockRestore()
     await sent
     await whenBuilt(broker.running.server.broker.store)
     expect(bodiesIn(await tenant.pull())).toEqual(['0', '1', '2'])
-    expect(pause.mock.results[0]).toMatchObject({ value: true })
+    expect(pause.mock.results[0]).toMatchObject({ value: 'segment' })
   })
 
   test('pause their connection when their memory is full, and none is lost', async () => {

@@ -52,7 +52,7 @@ test('a send that waits for a limit keeps its body when the next read overwrites
   const stored: string[] = []
   const queues = new OnewayQueues({
     limits: { toSend: () => usedUp },
-    append: ({ request }) => stored.push(request.body.toString()) > 0,
+    append: ({ request }) => void stored.push(request.body.toString()),
   })
   const received = Buffer.from('waits')
   const send = { request: createRequest(SEND_MESSAGE_V2, { body: received }), header: {} }
