@@ -19,7 +19,11 @@ import { decodeHeader } from '../../protocol/header-table.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { ConsumerSendMsgBackRequestHeader, PENDING_COPY } from '../../protocol/send-message-back.ts'
-import { deadLetterTopicOf } from '../../protocol/system-topics.ts'
+import {
+  DEAD_LETTER_PREFIX,
+  deadLetterTopicOf,
+  RETRY_PREFIX,
+} from '../../protocol/system-topics.ts'
 import type { Connection } from '../../remoting/connection.ts'
 import { createResponse, type RemotingCommand } from '../../remoting/remoting-command.ts'
 import type { AccessGuard } from '../access/access-guard.ts'
@@ -229,7 +233,10 @@ function retryProperties(
 ): Buffer {
   const { RETRY_TOPIC, ORIGIN_MESSAGE_ID, WAIT_STORE_MSG_OK, DELAY_TIME_LEVEL } = PropertyName
   const properties = new Map(message.properties)
-  if (!properties.has(RETRY_TOPIC)) properties.set(RETRY_TOPIC, message.topic)
+  // A message that an application has sent on still names the topic of its earlier retries.
+  const isCopy =
+    message.topic.startsWith(RETRY_PREFIX) || message.topic.startsWith(DEAD_LETTER_PREFIX)
+  if (!isCopy || !properties.has(RETRY_TOPIC)) properties.set(RETRY_TOPIC, message.topic)
   if ((properties.get(ORIGIN_MESSAGE_ID) ?? '').trim() === '') {
     properties.set(ORIGIN_MESSAGE_ID, message.messageId)
   }

@@ -14,7 +14,7 @@ import { TIMER_TOPIC } from '../../protocol/system-topics.ts'
 import { exactTimeOf } from '../timer/delivery-time.ts'
 
 const { REAL_TOPIC, TIMER_DELIVER_MS, TIMER_OUT_MS, TIMER_ROLL_TIMES } = PropertyName
-/** They would delay the message anew, or mark it as delivered. */
+/** They would delay the message anew, or mark its time as used up. */
 const REMOVED = [PropertyName.TIMER_DELAY_SEC, PropertyName.TIMER_DELAY_MS, TIMER_OUT_MS]
 const ANY_QUEUE = -1
 

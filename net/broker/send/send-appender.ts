@@ -27,6 +27,7 @@ import { SendProperties } from './send-properties.ts'
 import { setSend } from './send-request.ts'
 import { sendResponseFields } from './send-response.ts'
 import type { SendTarget } from './send-target.ts'
+import { withoutSpentTimes } from './sent-on.ts'
 
 /** Longer unique keys are left out of the response. */
 const UNIQUE_KEY_BYTES_MAX = 256
@@ -64,7 +65,7 @@ export class SendAppender {
     const links = isLinked ? SendLinks.of(connection) : undefined
     links?.check(decodeHeader(SendLink, request.extFields))
     operation.checkDurability()
-    const header = unwrapRolled(sent)
+    const header = withoutSpentTimes(unwrapRolled(sent))
     const target = operation.admission.admit(header, connection, isOneway(request))
     if (target === undefined) return 'topic'
     send.queueId = target.queueIdFor(header, connection, isOneway(request))

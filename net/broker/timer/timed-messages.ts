@@ -46,7 +46,6 @@ export class TimedMessages implements FastHook {
     if (!isTimed) return undefined
     const properties = this.#properties
     properties.scan(source)
-    if (properties.isDelivered) return undefined
     const { config, nowMs, place } = this.#parts
     const now = nowMs()
     const deliveryMs = properties.deliveryMs(now)

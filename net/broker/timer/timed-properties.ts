@@ -24,14 +24,18 @@ const TIMES = [
 const DELIVER = 2
 const UNIQUE_KEY = TIMES.length
 const DELETE_KEY = UNIQUE_KEY + 1
-const OUT = DELETE_KEY + 1
+const FIRST_REPLACED = DELETE_KEY + 1
 /** Properties that clients do not set themselves. A message with one of them takes the slow way. */
-const REPLACED = [PropertyName.REAL_TOPIC, PropertyName.REAL_QUEUE_ID, MOVED_FROM]
+const REPLACED = [
+  PropertyName.TIMER_OUT_MS,
+  PropertyName.REAL_TOPIC,
+  PropertyName.REAL_QUEUE_ID,
+  MOVED_FROM,
+]
 const NAMES = [
   ...TIMES.map(({ name }) => name),
   PropertyName.UNIQ_CLIENT_MESSAGE_ID_KEYIDX,
   PropertyName.TIMER_DEL_UNIQKEY,
-  PropertyName.TIMER_OUT_MS,
   ...REPLACED,
 ]
 
@@ -53,11 +57,6 @@ export class TimedProperties {
   scan({ properties, propertiesStart, propertiesEnd }: RecordSource): void {
     this.#bytes = properties
     this.#finder.scan(properties, propertiesStart, propertiesEnd)
-  }
-
-  /** Whether the message was delivered before, and an application sends it on. */
-  get isDelivered(): boolean {
-    return this.#finder.has(OUT)
   }
 
   /** Whether the message cancels another one. */
@@ -88,7 +87,7 @@ export class TimedProperties {
    * finds them fastest. The new bytes are valid until the next call.
    */
   addTo(source: RecordSource, deliveryMs: number, slotMs: number): void {
-    const isPlain = !REPLACED.some((_, at) => this.#finder.has(OUT + 1 + at))
+    const isPlain = !REPLACED.some((_, at) => this.#finder.has(FIRST_REPLACED + at))
     const isTimeSet = this.#finder.has(DELIVER)
     const isTimeRight = isTimeSet && this.#number(DELIVER) === deliveryMs
     if (!isPlain || isTimeSet !== isTimeRight) {

@@ -39,6 +39,8 @@ const CHECKED_MS = 10_000
 /** Properties of the last delivery, which a new one must not have. */
 const DELIVERY_PROPERTIES = [
   PropertyName.DELAY_TIME_LEVEL,
+  PropertyName.TIMER_DELAY_SEC,
+  PropertyName.TIMER_DELAY_MS,
   PropertyName.REAL_TOPIC,
   PropertyName.REAL_QUEUE_ID,
   PropertyName.WAIT_STORE_MSG_OK,

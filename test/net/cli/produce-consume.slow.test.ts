@@ -152,7 +152,7 @@ test("a line's bytes are sent unchanged", async () => {
 
 test.each([
   ['--delay-level', '1', { DELAY: '1' }],
-  ['--delay', '1.1s', { TIMER_DELAY_MS: '1100' }],
+  ['--delay', '1.1s', { TIMER_DELAY_MS: '+1100' }],
 ])('a message has the properties and the %s that it was given', async (name, value, delay) => {
   const topic = `Given${name}`
   const given = ['--property', 'from=Ada=Bo', '--property', 'to=Bo', name, value]

@@ -140,9 +140,14 @@ describe('a message that comes back', () => {
     })
   })
 
+  test('names its present topic if an application has sent it on', async () => {
+    await back((await send({ RETRY_TOPIC: 'Earlier' })).physicalOffset)
+    expect((await lastOf()).properties.get('RETRY_TOPIC')).toBe(topic)
+  })
+
   test('keeps its first topic and id, and waits longer each time', async () => {
     const first = { RETRY_TOPIC: 'Origin', ORIGIN_MESSAGE_ID: 'first', DELAY: '6' }
-    const sent = await send({ ...first, DELAY: '0' }, { j: 4 })
+    const sent = await send({ ...first, DELAY: '0' }, { j: 4, b: retryTopic })
     await back(sent.physicalOffset)
     const stored = await lastOf()
     expect(stored).toMatchObject({ topic: SCHEDULE, queueId: 6, reconsumeTimes: 5 })

@@ -75,7 +75,7 @@ describe('a message with a time', () => {
     const { bornHost, bornTimestampMs, storeHost, bodyCrc } = waiting
     expect(message).toMatchObject({ bornHost, bornTimestampMs, storeHost, bodyCrc, queueOffset: 0 })
     const { TIMER_ENQUEUE_MS, TIMER_DEQUEUE_MS, ...others } = propertiesOf(message)
-    expect(others).toEqual(all)
+    expect(others).toEqual(name === 'TIMER_DELIVER_MS' ? all : { ...all, [name]: `+${value}` })
     const enteredMs = Number(TIMER_ENQUEUE_MS)
     expect(enteredMs % 1000).toBe(0)
     expect(enteredMs).toBeGreaterThan(startMs - 1000)
@@ -106,16 +106,32 @@ describe('a message with a time', () => {
     expect(properties.has('TIMER_MOVED_FROM')).toBe(false)
   })
 
-  test('in the past, or already delivered once, is an ordinary one', async () => {
+  test('in the past is an ordinary one', async () => {
     const past = { TIMER_DELIVER_MS: '99', UNIQ_KEY: 'a' }
-    const again = { TIMER_DELAY_SEC: '60', TIMER_OUT_MS: '99', UNIQ_KEY: 'b' }
-    for (const properties of [past, again]) {
-      const answer = await send(properties)
-      expect(answer.extFields.has('recallHandle')).toBe(false)
-      const stored = await storedFor(running, answer)
-      expect(stored.topic).toBe(topic)
-      expect(Object.fromEntries(stored.properties)).toMatchObject(properties)
+    const answer = await send(past)
+    expect(answer.extFields.has('recallHandle')).toBe(false)
+    const stored = await storedFor(running, answer)
+    expect(stored.topic).toBe(topic)
+    expect(Object.fromEntries(stored.properties)).toMatchObject(past)
+  })
+
+  test('that is sent on waits only for what was set since its delivery', async () => {
+    await send({ TIMER_DELAY_SEC: '1', UNIQ_KEY: 'again' })
+    const received = propertiesOf((await clock.hurry(whenDelivered(running, topic, 1), 1500))[0])
+    const waitOf = async (properties: Record<string, string>) => {
+      const stored = await storedFor(running, await send(properties))
+      if (stored.topic !== TIMER_TOPIC) return stored.topic
+      const waitMs = Number(stored.properties.get('TIMER_DELIVER_MS')) - stored.storeTimestampMs
+      return Math.round(waitMs / 1000)
     }
+    expect(await waitOf(received)).toBe(topic)
+    expect(await waitOf({ ...received, TIMER_DELAY_SEC: '1' })).toBe(1)
+    expect(await waitOf({ ...received, TIMER_DELAY_MS: '60000' })).toBe(60)
+    const inAnHour = String(Date.now() + 3_600_000)
+    expect(await waitOf({ ...received, TIMER_DELIVER_MS: inAnHour })).toBeGreaterThan(3_000)
+    expect(await waitOf({ ...received, DELAY: '9' })).toBe('SCHEDULE_TOPIC_XXXX')
+    const retried = { DELAY: '3', REAL_TOPIC: '%RETRY%g', REAL_QID: '0' }
+    expect(await waitOf({ ...retried, TIMER_DELAY_SEC: '60' })).toBe(60)
   })
 
   test.each([
