@@ -47,8 +47,7 @@ interface Memberships {
 
 export class ClientRegistry implements Capability {
   onFiltersEnd: FiltersEndListener | undefined
-  /** Called when the subscriptions of a group with consumers may have changed. */
-  onSubscribed: ((group: ConsumerGroupInfo) => void) | undefined
+  readonly #subscribedListeners: ((group: ConsumerGroupInfo) => void)[] = []
   readonly #consumers = new Map<string, ConsumerGroupInfo>()
   readonly #producers = new Map<string, Map<Peer, ClientMember>>()
   /** By client id, the connection that came last. */
@@ -79,6 +78,11 @@ export class ClientRegistry implements Capability {
   /** Names of all producer groups. */
   get producerGroups(): Iterable<string> {
     return this.#producers.keys()
+  }
+
+  /** Calls `listener` when the subscriptions of a group with consumers may have changed. */
+  onSubscribed(listener: (group: ConsumerGroupInfo) => void): void {
+    this.#subscribedListeners.push(listener)
   }
 
   /** Undefined when the group has no connected consumer. */
@@ -253,7 +257,7 @@ export class ClientRegistry implements Capability {
 
   #noteSubscriptions(group: ConsumerGroupInfo, changedTopics: string[]): void {
     this.#onSubscriptions?.(group, changedTopics)
-    this.onSubscribed?.(group)
+    for (const listener of this.#subscribedListeners) listener(group)
   }
 
   #groupChanged(group: ConsumerGroupInfo): void {

@@ -3,7 +3,8 @@
  * for these pairs alone, and in a queue without its offset, such a group skips nothing that came
  * after it began to read.
  *
- *   begins   with a commit, a pop, or offsets that an operator sets
+ *   begins   with a commit, a pop, the subscription of a consumer that pops, or offsets that an
+ *            operator sets
  *   ends     when the group's consumers run without the topic, by DELETE_SUBSCRIPTION, and with
  *            the group or the topic. Connected consumers stay for the next topic of that name
  *
@@ -25,7 +26,7 @@ import { type MapFormat, objectFormat, SavedMap } from '../base/saved-map.ts'
 import type { TableJournal } from '../base/table-journal.ts'
 import type { ClientRegistry } from '../clients/client-registry.ts'
 import type { ConsumerGroupInfo } from '../clients/consumer-group-info.ts'
-import { isBroadcastGroup } from '../subscriptions/group-attributes.ts'
+import { boundTopicOf, isBroadcastGroup } from '../subscriptions/group-attributes.ts'
 import { isSystemGroup, type SubscriptionGroups } from '../subscriptions/subscription-groups.ts'
 import type { QueueIdStore } from '../topics/queue-ids.ts'
 import type { TopicConfigs } from '../topics/topic-configs.ts'
@@ -79,7 +80,10 @@ export interface GroupTopicsParts {
   readonly topics: Pick<TopicConfigs, 'find' | 'isSystem' | 'onChange'>
   readonly groups: Pick<SubscriptionGroups, 'get' | 'onChange' | 'values'>
   readonly offsets: ConsumerOffsets
-  readonly clients: Pick<ClientRegistry, 'consumerGroup' | 'consumerGroups' | 'groupsOf'>
+  readonly clients: Pick<
+    ClientRegistry,
+    'consumerGroup' | 'consumerGroups' | 'groupsOf' | 'onSubscribed'
+  >
   readonly deletions: Pick<TopicDeletions, 'isPending'>
   readonly logger: Logger
 }
@@ -126,6 +130,7 @@ export class GroupTopics implements Capability {
     })
     for (const key of this.#entries.keys()) this.#index.add(key)
     offsets.plain.onUse = (key) => this.noteUse(key)
+    parts.clients.onSubscribed((members) => this.#noteSubscribed(members))
     offsets.onRemoved = (key) => {
       if (this.#entries.get(key)?.state === 'left') this.#change(key, undefined)
     }
@@ -255,6 +260,17 @@ export class GroupTopics implements Capability {
         return
       }
       this.#review(next.value, nowMs)
+    }
+  }
+
+  /** A consumer may first pop long after its start, and must skip nothing since then. */
+  #noteSubscribed({ consumeType, name, subscriptions }: ConsumerGroupInfo): void {
+    const config = this.#parts.groups.get(name)
+    if (consumeType !== 'CONSUME_POP' || config === undefined) return
+    // These have offsets in lite topics, or for each member.
+    if (boundTopicOf(config) || isBroadcastGroup(config)) return
+    for (const topic of subscriptions.keys()) {
+      if (!topic.startsWith(RETRY_PREFIX)) this.noteUse(offsetKeyOf(topic, name))
     }
   }
 

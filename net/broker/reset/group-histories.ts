@@ -60,9 +60,9 @@ export class GroupHistories implements Capability {
     const { clients, clock, groups } = parts
     this.#parts = parts
     this.#sinceMs = clock()
-    clients.onSubscribed = ({ name, subscriptions }) => {
+    clients.onSubscribed(({ name, subscriptions }) => {
       if (groups.has(name)) this.#noteFilters(name, subscriptions)
-    }
+    })
     groups.onChange((names) => {
       for (const group of names) if (!groups.has(group)) this.#byGroup.delete(group)
     })

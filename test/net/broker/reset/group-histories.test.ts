@@ -12,7 +12,7 @@ function open() {
   let [offset, nowMs] = [2, 0]
   const histories = new GroupHistories({
     clock: () => (nowMs += 10),
-    clients: {},
+    clients: { onSubscribed: () => undefined },
     groups: { has: () => true, onChange: () => undefined },
     offsets: { get: () => offset },
     topics: { find: () => undefined },

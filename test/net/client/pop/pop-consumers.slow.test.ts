@@ -12,6 +12,7 @@ import {
   SimpleConsumer,
   silentLogger,
 } from '../../../../net/client/index.ts'
+import { EXPIRING, expireFirstSegment } from '../../../helpers/expired-segment.ts'
 import { bodiesOf, createTopic, receiveCount, texts } from '../../../helpers/popping.ts'
 import { newName, RunningStandalone } from '../../../helpers/running-standalone.ts'
 import { until } from '../../../helpers/until.ts'
@@ -250,4 +251,17 @@ test.each([
   { invisibleMs: 999 },
 ])('a push consumer rejects %j', async (options) => {
   await expect(push('T', options as never)).rejects.toMatchObject({ code: 'CLIENT_OPTION_INVALID' })
+})
+
+test('a new group in an old topic gets all that is sent after its start', async () => {
+  await using old = await RunningStandalone.start(EXPIRING)
+  await expireFirstSegment(old, 'Old')
+  const options = { ...common, nameServers: [old.server.nameServerAddress], group: 'late' }
+  await using sender = await Producer.start(options)
+  await until(async () => (await sender.viewMessage('Old', 'x').catch(() => null)) !== null)
+  await using consumer = await SimpleConsumer.start({ ...options, subscriptions: { Old: '*' } })
+  const [queue] = await sender.fetchQueues('Old')
+  for (const body of ['a', 'b', 'c']) await sender.send({ topic: 'Old', body }, { queue })
+  const received = await consumer.receive({ timeoutMs: 20_000 })
+  expect(bodiesOf(received).slice(-3)).toEqual(['a', 'b', 'c'])
 })
