@@ -35,6 +35,8 @@ export interface IndexQuery {
   readonly beginTimestampMs: number
   readonly endTimestampMs: number
   readonly countMax: number
+  /** @internal Messages at this physical offset or later are left out. @default none */
+  readonly beforeOffset?: number | undefined
 }
 
 export interface IndexMatches {
@@ -95,12 +97,14 @@ function queryKey(keyHash: number, { read, header, query }: QueriedFile, found: 
   // ones.
   let number = readIndexSlot(read(slotAt, INDEX_SLOT_BYTES), 0, query.entryCount)
   const entry = createIndexEntry()
+  const { beforeOffset = Number.POSITIVE_INFINITY } = query
   while (number !== NO_INDEX_ENTRY && found.size < query.countMax) {
     const entryAt = indexEntryAt(number, query.slotCount)
     readIndexEntry(read(entryAt, INDEX_ENTRY_BYTES), 0, entry)
     const timestampMs = indexEntryTimestampMs(entry.timeDiffSeconds, header.beginTimestampMs)
     const isCounted = number < header.indexCount
-    if (isCounted && entry.keyHash === keyHash && isInRange(timestampMs, query)) {
+    const isWanted = entry.keyHash === keyHash && entry.physicalOffset < beforeOffset
+    if (isCounted && isWanted && isInRange(timestampMs, query)) {
       found.add(entry.physicalOffset)
     }
     if (isCounted && timestampMs < query.beginTimestampMs - SECOND_MS) return

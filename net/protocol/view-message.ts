@@ -18,6 +18,8 @@ export const QueryMessageRequestHeader = {
   lastKey: optional('string'),
   /** The key is a unique message id: return one message (Java: MixAll). */
   _UNIQUE_KEY_QUERY: withDefault('boolean', false),
+  /** Our own field: only messages before this physical offset. It asks for a `nextOffset`. */
+  beforeOffset: optional('int64'),
 } as const
 
 /** Java: QueryMessageResponseHeader. */
@@ -25,6 +27,8 @@ export const QueryMessageResponseHeader = {
   /** In milliseconds. */
   indexLastUpdateTimestamp: required('int64'),
   indexLastUpdatePhyoffset: required('int64'),
+  /** Our own field: the `beforeOffset` of the next page; 0 after the last one. */
+  nextOffset: optional('int64'),
 } as const
 
 /** Java: ViewMessageRequestHeader. */

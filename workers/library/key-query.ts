@@ -12,7 +12,7 @@ export interface QueryRange {
   readonly fromMs?: number | undefined
   /** The latest store time, in ms since 1970. @default none */
   readonly toMs?: number | undefined
-  /** With more matches, the newest ones are returned. It may be `Infinity`. @default 32 */
+  /** With more matches, the newest ones are returned. @default Infinity */
   readonly countMax?: number | undefined
 }
 
@@ -24,7 +24,6 @@ export interface KeyQuery {
   readonly countMax: number
 }
 
-const COUNT_DEFAULT = 32
 /** Factor by which a look-up grows when too few of its candidates match. */
 const GROWTH = 4
 const PRELOADED_COUNT = 256
@@ -34,7 +33,7 @@ export function checkQuery(topic: string, key: string, range: QueryRange): KeyQu
   checkQueue(topic)
   if (typeof key !== 'string') throw invalid('key', key, 'a text')
   checkOptions(range, ['fromMs', 'toMs', 'countMax'])
-  const { fromMs = 0, toMs = Number.MAX_SAFE_INTEGER, countMax = COUNT_DEFAULT } = range
+  const { fromMs = 0, toMs = Number.MAX_SAFE_INTEGER, countMax = Infinity } = range
   for (const [name, time] of Object.entries({ fromMs, toMs })) {
     if (typeof time !== 'number' || Number.isNaN(time)) throw invalid(name, time, 'a number')
   }

@@ -83,7 +83,14 @@ async function queryMessage(
   connection: Connection,
 ): Promise<RemotingCommand> {
   const header = decodeHeader(QueryMessageRequestHeader, request.extFields)
-  const { topic, key, beginTimestamp, endTimestamp } = header
+  const { topic, key, beginTimestamp, endTimestamp, beforeOffset } = header
+  // RocketMQ's clients expect an empty result, and a look-up by id has other ways.
+  if (!store.config.index && beforeOffset !== undefined && !header._UNIQUE_KEY_QUERY) {
+    throw new BrokerError(
+      ResponseCode.SYSTEM_ERROR,
+      'no key is indexed: messageIndexEnable is false',
+    )
+  }
   const isTag = header.indexType === INDEX_TYPE_TAG
   const countMax = header._UNIQUE_KEY_QUERY ? UNIQUE_KEY_COUNT_MAX : header.maxNum
   // An index from before it was turned off would give a part of the matches, and not say so.
@@ -93,17 +100,23 @@ async function queryMessage(
     beginTimestampMs: beginTimestamp,
     endTimestampMs: endTimestamp,
     countMax: Math.max(0, countWanted),
+    beforeOffset,
   })
   await store.reads.preloadRecords(matches.physicalOffsets)
   const records: Buffer[] = []
   let byteCount = 0
+  const offsets = matches.physicalOffsets.sort((left, right) => right - left)
+  let nextOffset = offsets.length < countWanted ? 0 : (offsets.at(-1) ?? 0)
   // The newest first, as many as fit into a frame.
-  for (const offset of matches.physicalOffsets.sort((left, right) => right - left)) {
+  for (const offset of offsets) {
     // Another topic may have a key with the same hash.
     const record = guard.readable(await readLiveRecord(store, offset), request, connection)
     if (record === undefined) continue
     byteCount += record.length
-    if (records.length > 0 && byteCount > RESPONSE_RECORDS_BYTES_MAX) break
+    if (records.length > 0 && byteCount > RESPONSE_RECORDS_BYTES_MAX) {
+      nextOffset = offset + 1
+      break
+    }
     records.unshift(record)
   }
   // RocketMQ sends the end of the index only with messages.
@@ -111,6 +124,7 @@ async function queryMessage(
   const extFields = encodeHeaderFields(QueryMessageResponseHeader, {
     indexLastUpdateTimestamp: isFound ? matches.endTimestampMs : 0,
     indexLastUpdatePhyoffset: isFound ? matches.endPhysicalOffset : 0,
+    nextOffset: beforeOffset === undefined ? undefined : nextOffset,
   })
   if (records.length > 0) {
     return createResponse(request, ResponseCode.SUCCESS, {

@@ -1,6 +1,7 @@
 /**
  * Makes an exact look-up by key from inexact responses. The index of a broker has only hashes of
- * keys and whole seconds, and a response has only the newest of the candidates.
+ * keys and whole seconds, and a response has only the newest of the candidates. Agena's brokers
+ * continue at an offset; RocketMQ's only at a time.
  */
 
 import type { StoredMessage } from './stored-message.ts'
@@ -10,6 +11,8 @@ export interface KeyPage {
   readonly messages: readonly StoredMessage[]
   /** Whether the broker may have left out older candidates. */
   readonly isFull: boolean
+  /** The offset before which the next page ends; 0 after the last. RocketMQ names none. */
+  readonly nextOffset?: number | undefined
 }
 
 /** A look-up on one broker. */
@@ -20,7 +23,7 @@ export interface KeySearch {
   /** Largest number of messages in a response. */
   readonly pageCountMax: number
   readonly hasKey: (message: StoredMessage) => boolean
-  readonly readPage: (endMs: number, count: number) => Promise<KeyPage>
+  readonly readPage: (endMs: number, count: number, beforeOffset: number) => Promise<KeyPage>
   /** Called when one second has more candidates than a page: the others cannot be requested. */
   readonly onGap: (atMs: number) => void
 }
@@ -35,8 +38,9 @@ export async function searchPages(search: KeySearch): Promise<readonly StoredMes
   const seen = new Set<string>()
   let count = Math.min(countMax, pageCountMax)
   let isAfterGap = false
+  let beforeOffset = Number.MAX_SAFE_INTEGER
   for (let endMs = toMs; ; count = pageCountMax) {
-    const { isFull, messages } = await search.readPage(endMs, count)
+    const { isFull, messages, nextOffset } = await search.readPage(endMs, count, beforeOffset)
     const fresh = messages.filter((message) => !seen.has(positionOf(message)))
     for (const message of fresh) {
       const { storeTimestampMs } = message
@@ -45,7 +49,12 @@ export async function searchPages(search: KeySearch): Promise<readonly StoredMes
         found.push(message)
       }
     }
-    if (!isFull || found.length >= countMax || (isAfterGap && fresh.length === 0)) break
+    if (nextOffset === 0 || found.length >= countMax) break
+    if (nextOffset !== undefined) {
+      beforeOffset = nextOffset
+      continue
+    }
+    if (!isFull || (isAfterGap && fresh.length === 0)) break
     if (count < pageCountMax) continue
     const oldestMs = messages.reduce((ms, one) => Math.min(ms, one.storeTimestampMs), endMs)
     if (oldestMs < fromMs) break

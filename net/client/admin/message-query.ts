@@ -1,5 +1,6 @@
 /** Finds messages by id and key. RocketMQ: `MQAdminImpl`. */
 
+import { describeError } from '../../../engine/base/errors.ts'
 import { MIB } from '../../../engine/base/units.ts'
 import { parseOffsetMessageId } from '../../../engine/format/message-id.ts'
 import { saturateInt64 } from '../../protocol/field-value.ts'
@@ -22,14 +23,16 @@ import { type StoredMessage, withRecordFields } from './stored-message.ts'
 
 /** Options of `producer.queryMessages`. */
 export interface QueryOptions {
-  /** Largest number of messages from each broker; with more matches, the newest ones. Of the
-   *  messages with one key that it stored within one second, a broker returns only the newest 64:
-   *  the client then logs a warning. @default 32 */
+  /** Largest number of messages from each broker; with more matches, the newest ones.
+   *  @default no limit */
   readonly countMax?: number | undefined
   /** Earliest store time, in milliseconds since 1970. @default 0 */
   readonly fromMs?: number | undefined
   /** Latest store time, in milliseconds since 1970. @default no limit */
   readonly toMs?: number | undefined
+  /** Called when the result may lack messages: a broker did not respond, or one of RocketMQ has
+   *  stored more than 64 with the key within one second. @default logs a warning */
+  readonly onIncomplete?: ((why: string) => void) | undefined
 }
 
 /** Options of `admin.messages.byKey`. */
@@ -44,7 +47,6 @@ export interface KeyQueryOptions extends QueryOptions {
   readonly place?: string | undefined
 }
 
-const COUNT_MAX = 32
 /**
  * Most messages in a response, by key and by unique id (`maxMsgsNumBatch`, `defaultQueryMaxNum`).
  */
@@ -165,7 +167,7 @@ export class MessageQuery {
     const failures = answers.filter((answer) => answer.status === 'rejected')
     if (failures.length === answers.length) throw failures[0]!.reason
     for (const { reason } of failures) {
-      this.#instance.log.failed('search', 'a broker did not respond to a query', reason)
+      this.#incomplete(query, describeError(reason))
     }
     const found = answers.flatMap((answer) => (answer.status === 'fulfilled' ? answer.value : []))
     return found.sort(byStoreOrder)
@@ -176,18 +178,26 @@ export class MessageQuery {
       ...limits,
       pageCountMax: query.isUniqueId ? UNIQUE_PAGE_COUNT_MAX : PAGE_COUNT_MAX,
       hasKey: query.hasKey,
-      readPage: (toMs, countMax) => this.#ask(broker, query, { ...limits, toMs, countMax }),
+      readPage: (toMs, countMax, beforeOffset) =>
+        this.#ask(broker, query, { ...limits, toMs, countMax }, beforeOffset),
       onGap: (atMs) => {
         const where = `broker ${broker.brokerName} stored too many with the key around ${atMs}`
-        this.#instance.config.logger.warn(`a query of ${query.topic} may miss messages: ${where}`)
+        this.#incomplete(query, where)
       },
     })
+  }
+
+  #incomplete({ options, topic }: Query, cause: string): void {
+    const why = `a query of ${topic} may miss messages: ${cause}`
+    if (options.onIncomplete === undefined) this.#instance.log.warn(`search ${topic}`, why)
+    else options.onIncomplete(why)
   }
 
   async #ask(
     { address, brokerName }: BrokerAddress,
     query: Query,
     { countMax, fromMs, toMs }: Limits,
+    beforeOffset: number,
   ): Promise<KeyPage> {
     const { isUniqueId, key, options, topic } = query
     const extFields = requestFields(QueryMessageRequestHeader, {
@@ -199,16 +209,20 @@ export class MessageQuery {
       indexType: options.isTag === true ? INDEX_TYPE_TAG : undefined,
       lastKey: options.lastKey,
       _UNIQUE_KEY_QUERY: isUniqueId,
+      beforeOffset,
     })
     const request = createRequest(RequestCode.QUERY_MESSAGE, { extFields })
     const response = await this.#instance.brokers.invoke(address, request, QUERY_TIMEOUT_MS)
-    if (response.code === ResponseCode.QUERY_NOT_FOUND) return { messages: [], isFull: false }
+    const next = response.extFields.get('nextOffset')
+    const nextOffset = next === undefined ? undefined : Number(next) || 0
+    if (response.code === ResponseCode.QUERY_NOT_FOUND)
+      return { messages: [], isFull: false, nextOffset }
     const peer = `broker ${brokerName} at ${address}`
     if (response.code !== ResponseCode.SUCCESS) throw refusal(response, peer)
     const messages = await this.#decode(response.body, brokerName)
     const isFull = messages.length >= countMax || response.body.length >= FULL_PAGE_BYTES
     // With `lastKey`, the caller does the paging.
-    return { messages, isFull: isFull && options.lastKey === undefined }
+    return { messages, isFull: isFull && options.lastKey === undefined, nextOffset }
   }
 
   async #decode(body: Buffer, brokerName: string): Promise<readonly StoredMessage[]> {
@@ -244,8 +258,11 @@ export async function findByOffsetId<Message extends { readonly offsetMessageId:
 /** @throws {ClientError} `CLIENT_OPTION_INVALID` */
 function limitsOf(options: KeyQueryOptions): Limits {
   requireOptions(options)
-  const { countMax = COUNT_MAX, isTag = false } = options
-  requireInteger({ countMax }, 'countMax', 1)
+  const { countMax = Infinity, isTag = false, onIncomplete } = options
+  if (countMax !== Infinity) requireInteger({ countMax }, 'countMax', 1)
+  if (onIncomplete !== undefined && typeof onIncomplete !== 'function') {
+    throw invalidOption('onIncomplete', onIncomplete, 'a function')
+  }
   if (typeof isTag !== 'boolean') throw invalidOption('isTag', isTag)
   const fromMs = Math.ceil(timeOf('fromMs', options.fromMs ?? 0))
   return { countMax, fromMs, toMs: Math.floor(timeOf('toMs', options.toMs ?? Infinity)) }

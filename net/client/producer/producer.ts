@@ -286,8 +286,8 @@ export class Producer extends BackgroundLifecycle {
   }
 
   /**
-   * Finds the messages of `topic` with this key, oldest first. Brokers that fail are skipped, with
-   * a warning, as long as one responds.
+   * Finds all messages of `topic` with this key, oldest first. Brokers that fail are skipped, with
+   * a call of `onIncomplete`, as long as one responds.
    * @throws {ClientError} `CLIENT_TOPIC_NOT_FOUND`, `CLIENT_OPTION_INVALID`,
    *   `CLIENT_BODY_UNREADABLE`, and as any request when no broker responds
    */

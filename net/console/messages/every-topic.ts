@@ -35,10 +35,13 @@ export async function findInTopics(
   { isId, text, topics, untilMs }: TopicsQuery,
 ): Promise<TopicsResult> {
   let isPartial = topics.length > TOPICS_MAX
+  const onIncomplete = (): void => {
+    isPartial = true
+  }
   const found = await inParallel(topics.slice(0, TOPICS_MAX), async (topic) => {
     try {
       if (isId) return (await admin.messages.byId(topic, text)) ?? []
-      const options = { countMax: MATCHES_MAX, toMs: untilMs }
+      const options = { countMax: MATCHES_MAX, toMs: untilMs, onIncomplete }
       const messages = await admin.messages.byKey(topic, text, options)
       isPartial ||= messages.length >= MATCHES_MAX
       return messages

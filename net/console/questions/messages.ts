@@ -34,8 +34,14 @@ async function messagePage(
   }
   const topic = requiredTopic(query)
   if (key !== '') {
-    const found = await admin.messages.byKey(topic, key, { countMax: MATCHES_MAX, toMs: untilMs })
-    const isPartial = found.length >= MATCHES_MAX
+    const gaps: string[] = []
+    const options = {
+      countMax: MATCHES_MAX,
+      toMs: untilMs,
+      onIncomplete: (why: string) => gaps.push(why),
+    }
+    const found = await admin.messages.byKey(topic, key, options)
+    const isPartial = found.length >= MATCHES_MAX || gaps.length > 0
     return { messages: found.map(messageRow).reverse(), next: null, reachedMs: null, isPartial }
   }
   await watch.start()

@@ -191,3 +191,10 @@ test('holders names the queue that keeps the log, until it is trimmed', async ()
   expect(await store.holders()).toMatchObject([{ topic: 'jobs' }])
   expect([await dead.get(0), await jobs.get(1)]).toEqual([undefined, undefined])
 })
+
+test('a query without a limit returns all messages of its key', async () => {
+  using folder = temporaryFolder('typed')
+  await using store = await openStore(folder.path, OPTIONS)
+  await store.appendBatch(Array(100).fill({ topic: 'T', body: 'x', keys: ['k'] }))
+  expect(await store.query('T', 'k')).toHaveLength(100)
+})

@@ -39,7 +39,6 @@ interface SentAgain {
 }
 
 const KEY_ROW = '%-50s %4s %40s %s'
-const KEY_COUNT_DEFAULT = 64
 const TOPIC_OPTION = required('t', 'topic', 'name of the topic', TOPIC)
 const PLACE_OPTION = optional('c', 'cluster', 'topic or cluster whose brokers are asked', TOPIC)
 const CHARSET_OPTION = optional('f', 'bodyFormat', 'print the body in this charset', CHARSET)
@@ -82,7 +81,7 @@ export const messageCommands = [
       to: optional('e', 'endTime', 'only messages stored until this time', TIME),
     },
     ask: (admin, { from, id, isAll, place, to, topic, ...recipient }, context) => {
-      const range = { fromMs: from?.timestampMs, toMs: to?.timestampMs, place }
+      const range = { fromMs: from?.timestampMs, toMs: to?.timestampMs, place, onIncomplete: context.warn }
       const find = (): Promise<readonly StoredMessage[]> => {
         return admin.messages.byUniqueId(topic, id, range)
       }
@@ -99,20 +98,22 @@ export const messageCommands = [
       key: required('k', 'msgKey', 'the key', TEXT),
       from: optional('b', 'beginTimestamp', 'only messages stored from this time on', TIME),
       to: optional('e', 'endTimestamp', 'only messages stored until this time', TIME),
-      countMax: optional('m', 'maxNum', 'messages of each broker, default 64', integer(1)),
+      countMax: optional('m', 'maxNum', 'only so many of each broker, the newest', integer(1)),
       place: PLACE_OPTION,
       keyType: optional('p', 'keyType', 'T: the key is a tag', oneOf('K', 'T')),
       lastKey: optional('l', 'lastKey', 'last #IndexKey of the page before', TEXT),
     },
     ask: async (
       admin,
-      { countMax = KEY_COUNT_DEFAULT, from, key, keyType, to, topic, ...rest },
+      { countMax, from, key, keyType, to, topic, ...rest },
+      context,
     ) => {
       const range = { fromMs: from?.timestampMs, toMs: to?.timestampMs, countMax }
       const found = await admin.messages.byKey(topic, key, {
         ...rest,
         ...range,
         isTag: keyType === 'T',
+        onIncomplete: context.warn,
       })
       if (found.length > 0) return found.map(withJson)
       throw new NotFoundError(`no message of the topic ${topic} has the key ${key}`)

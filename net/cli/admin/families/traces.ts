@@ -5,7 +5,6 @@ import { optional, required, subcommand } from '../subcommand.ts'
 import { integer, TEXT, TIME, TOPIC } from '../value-kinds.ts'
 
 const ROW = '%-10s %-20s %-20s %-20s %-10s %-10s'
-const COUNT_DEFAULT = 64
 
 export const traceCommands = [
   subcommand({
@@ -16,11 +15,15 @@ export const traceCommands = [
       traceTopic: optional('t', 'traceTopic', 'topic of the traces', TOPIC),
       from: optional('b', 'beginTimestamp', 'only traces stored from this time on', TIME),
       to: optional('e', 'endTimestamp', 'only traces stored until this time', TIME),
-      countMax: optional('c', 'maxNum', 'traces of each broker, default 64', integer(1)),
+      countMax: optional('c', 'maxNum', 'only so many of each broker, the newest', integer(1)),
     },
-    ask: async (admin, { countMax = COUNT_DEFAULT, from, id, to, traceTopic }) => {
+    ask: async (admin, { countMax, from, id, to, traceTopic }, context) => {
       const range = { fromMs: from?.timestampMs, toMs: to?.timestampMs, countMax }
-      const traces = await admin.messages.trace(id, { traceTopic, ...range })
+      const traces = await admin.messages.trace(id, {
+        traceTopic,
+        ...range,
+        onIncomplete: context.warn,
+      })
       if (traces.length > 0) return traces
       const message = `there is no trace of the message ${id}: clients send one with enableTrace`
       throw new NotFoundError(message)

@@ -91,6 +91,15 @@ test('messages are found by key and store time, oldest first', async () => {
   expect(times).toEqual(times.toSorted((left, right) => left - right))
 })
 
+test('a query returns all messages of a key, also those of one millisecond', async () => {
+  const bodies = Array.from({ length: 200 }, (_, at) => `${at}`)
+  await producer.sendBatch(bodies.map((body) => ({ topic: 'Many', body, keys: 'one' })))
+  const find = async (options = {}) =>
+    (await producer.queryMessages('Many', 'one', options)).map(({ body }) => body.toString())
+  await expect.poll(find).toEqual(bodies)
+  expect(await find({ countMax: 70 })).toEqual(bodies.slice(-70))
+})
+
 test('an unknown topic is an error', async () => {
   const failure = producer.viewMessage('Nowhere', 'x')
   await expect(failure).rejects.toMatchObject({ code: 'CLIENT_TOPIC_NOT_FOUND' })
