@@ -21,6 +21,7 @@ import { warnOfMissingMasters } from './missing-masters.ts'
 import { printLine, printMessage, printRow } from './print-message.ts'
 import { STOP_SIGNALS } from './stop-signals.ts'
 import { printNote } from './terminal.ts'
+import { TopicTail } from './topic-tail.ts'
 import { lightAdvice, WaitNotice } from './wait-notice.ts'
 
 /** Options of `agena consume`. */
@@ -57,7 +58,10 @@ export async function consumeMessages(options: ConsumeArguments): Promise<void> 
   const countMax = options.count ?? Number.POSITIVE_INFINITY
   let printedCount = 0
   const isPulling = consumer instanceof LitePullConsumer
+  const isTail = isPulling && options.group === undefined
+  const tail = isTail ? new TopicTail(consumer, options, notice.logger) : undefined
   while (!stop.signal.aborted && printedCount < countMax) {
+    await tail?.follow()
     const most = Math.min(POLL_COUNT_MAX, countMax - printedCount)
     const asked = { timeoutMs: POLL_MS, countMax: most }
     const messages = await (isPulling ? consumer.poll(asked) : consumer.receive(asked))
@@ -193,6 +197,6 @@ function filterOf({ liteTopic, tags }: ConsumeArguments): (message: ReceivedMess
 /** Returns whether a message has one of the tags in `a || b`; `*` matches all. */
 function tagFilter(expression: string): (message: ReceivedMessage) => boolean {
   const tags = new Set(expression.split('||').map((tag) => tag.trim()))
-  if (tags.has(ALL)) return () => true
+  if (tags.has(ALL) || expression === '') return () => true
   return (message) => message.tags !== undefined && tags.has(message.tags)
 }

@@ -46,7 +46,17 @@ export function consumeCommand(): Command {
     .option('--wait', 'wait until the name server and the topic exist')
     .option('--json', 'print each message as a JSON object')
     .addHelpText('after', EXAMPLES)
-    .action(async (options: ConsumeArguments) => {
+    .action(async (options: ConsumeArguments, command: Command) => {
+      const isLiteGroup = options.group !== undefined && options.liteTopic !== undefined
+      if (
+        isLiteGroup &&
+        command.getOptionValueSource('from') === 'cli' &&
+        options.from !== 'first'
+      ) {
+        command.error(
+          'error: a group starts at the first message of a lite topic: omit --from or -g',
+        )
+      }
       const { consumeMessages, printLiteLags } = await import('../consume-messages.ts')
       await (options.liteLag === true ? printLiteLags(options) : consumeMessages(options))
     })

@@ -12,7 +12,7 @@ import type { OffsetStore } from './offset-store.ts'
 export type ConsumeFrom = 'first' | 'last' | Date
 
 /** A broker's clock may be behind the consumer's by so much, in milliseconds. */
-const CLOCK_SKEW_MS = 60_000
+export const CLOCK_SKEW_MS = 60_000
 
 /** The state of a topic when the consumer subscribed to it. */
 interface Beginning {

@@ -253,3 +253,26 @@ test('the client commands load nothing native', async () => {
   expect(stderr).toContain('sent 1 message')
   expect(stdout).toBe('native: 0')
 })
+
+test('without a group, consume also prints the messages of queues that are added', async () => {
+  const topic = ['-t', 'Grown', ...names]
+  const resize = (count: string) =>
+    callAgena(['admin', 'updateTopic', ...topic, '-c', 'DefaultCluster', '-r', count, '-w', count])
+  const send = (body: string, id: string) =>
+    callAgena(['admin', 'sendMessage', ...topic, '-p', body, '-b', server.broker.config.brokerName, '-i', id])
+  await resize('1')
+  await using tail = new AgenaProcess(['consume', ...topic, '--count', '2'])
+  await tail.printed(/waiting for new messages/)
+  await send('old queue', '0')
+  await resize('2')
+  await send('new queue', '1')
+  await tail.printed(/old queue\nnew queue/)
+})
+
+test.each([
+  [['consume', '-t', 'T', '-g', 'G', '--lite-topic', 'a', '--from', 'last'], 'omit --from'],
+])('an option without effect fails the command: %j', async (words, why) => {
+  const { exitCode, stderr } = await callAgena([...words, ...names])
+  expect(stderr).toContain(why)
+  expect(exitCode).not.toBe(0)
+})
