@@ -271,6 +271,9 @@ test('without a group, consume also prints the messages of queues that are added
 
 test.each([
   [['consume', '-t', 'T', '-g', 'G', '--lite-topic', 'a', '--from', 'last'], 'omit --from'],
+  [['admin', 'queryMsgById', '-t', 'T', '-i', 'x', '-g', 'G', '-d', 'c', '-s', 'true'], 'either'],
+  [['admin', 'consumeMessage', '-t', 'TBW102', '-b', 'nowhere'], 'no such queue'],
+  [['admin', 'checkMsgSendRT', '-t', 'SCHEDULE_TOPIC_XXXX', '-a', '2'], 'CLIENT_'],
 ])('an option without effect fails the command: %j', async (words, why) => {
   const { exitCode, stderr } = await callAgena([...words, ...names])
   expect(stderr).toContain(why)

@@ -4,6 +4,7 @@ import type { AdminClient, MessageQueue, QueuePage } from '../../../client/admin
 import { exitWithOutput } from '../../output-errors.ts'
 import { format } from '../java-format.ts'
 import { messageLine, withJson } from '../message-text.ts'
+import { NotFoundError } from '../not-found-error.ts'
 import { queueText } from '../running-info.ts'
 import { optional, required, subcommand } from '../subcommand.ts'
 import { UsageError } from '../usage-error.ts'
@@ -123,7 +124,7 @@ export const messageReadingCommands = [
       to: optional('e', 'endTimestamp', TO, TIME),
       countMax: optional('c', 'MessageNumber', 'number of messages, default 128', integer(1)),
     },
-    ask: (admin, options) => oldestMessages(admin, options),
+    ask: (admin, options, { warn }) => oldestMessages(admin, options, warn),
     text: (part) => {
       const lines = partLines(part, { withBody: true })
       return part.status === 'FOUND' ? ['Consume ok', ...lines] : lines
@@ -194,6 +195,7 @@ async function* oldestMessages(
     readonly from: GivenTime | undefined
     readonly to: GivenTime | undefined
   },
+  warn: (text: string) => void,
 ): AsyncGenerator<ReadPart> {
   const { brokerName, countMax = CONSUMED_DEFAULT, offset = 0, queueId, topic } = wanted
   if (queueId !== undefined && brokerName === undefined) {
@@ -206,6 +208,7 @@ async function* oldestMessages(
     const isBroker = brokerName === undefined || queue.brokerName === brokerName
     return isBroker && (queueId === undefined || queue.queueId === queueId)
   })
+  if (queues.length === 0) throw new NotFoundError(`the topic ${topic} has no such queue`)
   let left = countMax
   for (const queue of queues) {
     const range = await rangeOf(admin, queue, wanted)
@@ -213,6 +216,8 @@ async function* oldestMessages(
     const end = Math.min(Math.max(range.end, start), start + left)
     left -= end - start
     if (end > start) yield* readRange(admin, { queue, start, end })
+    if (left === 0 && wanted.countMax === undefined)
+      warn(`stopped at ${countMax} messages: -c prints more`)
     if (left === 0) return
     const rest = await admin.messages.read(queue, end)
     if (rest.messages.length > 0) continue

@@ -2,11 +2,10 @@ import { performance } from '../../../../engine/base/real-timers.ts'
 import { ClientError } from '../../../client/admin/index.ts'
 import type { MessageQueue } from '../../../client/index.ts'
 import { shellWord } from '../../../console/text/shell-word.ts'
-import type { ClusterOptions } from '../../cluster-options.ts'
 import { format } from '../java-format.ts'
 import { NotFoundError } from '../not-found-error.ts'
 import { startProducer } from '../own-producer.ts'
-import { optional, required, subcommand } from '../subcommand.ts'
+import { type AdminContext, optional, required, subcommand } from '../subcommand.ts'
 import { UsageError } from '../usage-error.ts'
 import { BROKER, integer, TEXT, TOPIC, TRUE_OR_FALSE } from '../value-kinds.ts'
 
@@ -73,8 +72,8 @@ export const messageSendingCommands = [
       count: optional('a', 'amount', 'number of messages, default 100', integer(2)),
       sizeBytes: optional('s', 'size', 'bytes of a message, default 128', integer(1)),
     },
-    ask: (_, { count = COUNT_DEFAULT, sizeBytes = SIZE_DEFAULT, topic }, { cluster }) =>
-      timedSends(cluster, { topic, body: 'a'.repeat(sizeBytes) }, count),
+    ask: (_, { count = COUNT_DEFAULT, sizeBytes = SIZE_DEFAULT, topic }, context) =>
+      timedSends(context, { topic, body: 'a'.repeat(sizeBytes) }, count),
     text: (value) => {
       if ('meanMs' in value) return [`Avg RT: ${value.meanMs.toFixed(2)}`]
       const { elapsedMs, index, isSent, queue } = value
@@ -86,7 +85,7 @@ export const messageSendingCommands = [
 ]
 
 async function* timedSends(
-  cluster: ClusterOptions,
+  { cluster, report }: AdminContext,
   message: { readonly topic: string; readonly body: string },
   count: number,
 ): AsyncGenerator<TimedSend | MeanTime> {
@@ -104,6 +103,7 @@ async function* timedSends(
       await producer.send(message, { selector })
     } catch (error) {
       if (!(error instanceof ClientError)) throw error
+      report(error)
       isSent = false
     }
     const elapsedMs = performance.now() - startMs

@@ -81,7 +81,12 @@ export const messageCommands = [
       to: optional('e', 'endTime', 'only messages stored until this time', TIME),
     },
     ask: (admin, { from, id, isAll, place, to, topic, ...recipient }, context) => {
-      const range = { fromMs: from?.timestampMs, toMs: to?.timestampMs, place, onIncomplete: context.warn }
+      const range = {
+        fromMs: from?.timestampMs,
+        toMs: to?.timestampMs,
+        place,
+        onIncomplete: context.warn,
+      }
       const find = (): Promise<readonly StoredMessage[]> => {
         return admin.messages.byUniqueId(topic, id, range)
       }
@@ -103,11 +108,7 @@ export const messageCommands = [
       keyType: optional('p', 'keyType', 'T: the key is a tag', oneOf('K', 'T')),
       lastKey: optional('l', 'lastKey', 'last #IndexKey of the page before', TEXT),
     },
-    ask: async (
-      admin,
-      { countMax, from, key, keyType, to, topic, ...rest },
-      context,
-    ) => {
+    ask: async (admin, { countMax, from, key, keyType, to, topic, ...rest }, context) => {
       const range = { fromMs: from?.timestampMs, toMs: to?.timestampMs, countMax }
       const found = await admin.messages.byKey(topic, key, {
         ...rest,
@@ -174,6 +175,9 @@ async function* lookUp(
   context: AdminContext,
 ): AsyncGenerator<FoundMessage | DirectResult | SentAgain> {
   const recipient = recipientOf(given)
+  if (recipient !== undefined && isSent === true) {
+    throw new UsageError('a message goes either to a consumer (-g, -d) or to its topic (-s)')
+  }
   const wanted = ids.filter((id) => id !== '')
   await using producer = isSent === true ? await startProducer(context.cluster) : undefined
   for (const id of wanted) {
