@@ -5,6 +5,7 @@ import {
   requireInteger,
   requirePositive,
 } from '../instance/option-merge.ts'
+import { rejectForeignOptions } from '../producer/unknown-fields.ts'
 import {
   CONSUMER_DEFAULTS,
   type ConsumerOptions,
@@ -48,6 +49,14 @@ export function parseLitePullConsumerOptions(
   const defaults = consumerDefaultsFor(options, LITE_PULL_CONSUMER_DEFAULTS)
   const config = inNamespace(parseClientOptions(options, defaults))
   checkConsumerConfig(config)
+  rejectForeignOptions(options, 'LitePullConsumer', {
+    consumeMode: 'concurrently',
+    liteTopics: undefined,
+    onMessage: undefined,
+    parentTopic: undefined,
+    reconsumeTimesMax: -1,
+    requestMode: 'pull',
+  })
   requireInteger(config, 'pullCountMax', 1, INT32_MAX)
   requirePositive(config, ['totalCountMax'])
   if (config.totalBytesMax !== UNLIMITED) requireInteger(config, 'totalBytesMax', 1)

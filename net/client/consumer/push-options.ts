@@ -9,6 +9,7 @@ import {
 } from '../instance/option-merge.ts'
 import type { ReceivedMessage } from '../message/message.ts'
 import type { MessageQueue } from '../message/message-queue.ts'
+import { rejectForeignOptions } from '../producer/unknown-fields.ts'
 import {
   CONSUMER_DEFAULTS,
   type ConsumerOptions,
@@ -201,9 +202,13 @@ export function reconsumeTimesMaxOf(config: PushConsumerConfig): number {
 /** @throws {ClientError} `CLIENT_OPTION_INVALID` */
 export function parsePushConsumerOptions(options: PushConsumerOptions): PushConsumerConfig {
   const isBroadcast = options?.messageModel === 'broadcasting'
-  const defaults = consumerDefaultsFor(options, isBroadcast ? BROADCAST_DEFAULTS : PUSH_CONSUMER_DEFAULTS)
+  const defaults = consumerDefaultsFor(
+    options,
+    isBroadcast ? BROADCAST_DEFAULTS : PUSH_CONSUMER_DEFAULTS,
+  )
   const config = withLiteTopics(inNamespace(parseClientOptions(options, defaults)), options)
   checkConsumerConfig(config)
+  rejectForeignOptions(options, 'PushConsumer', { autoCommit: true })
   requirePositive(config, [
     'consumeConcurrency',
     'batchSizeMax',

@@ -1,6 +1,7 @@
 import { type ClientOptions, inNamespace, parseClientOptions } from '../instance/client-options.ts'
 import type { ConsumeHook, FilterHook } from '../instance/hooks.ts'
 import { invalidOption } from '../instance/option-merge.ts'
+import { rejectForeignOptions } from '../producer/unknown-fields.ts'
 import {
   CONSUMER_DEFAULTS,
   type ConsumerOptions,
@@ -72,6 +73,12 @@ export function parseSimpleConsumerOptions(options: SimpleConsumerOptions): PopC
   const config = withLiteTopics(inNamespace(parsed), options)
   checkConsumerConfig(config)
   checkPopConfig(config)
+  rejectForeignOptions(options, 'SimpleConsumer', {
+    autoCommit: false,
+    onMessage: undefined,
+    reconsumeTimesMax: -1,
+    requestMode: 'pop',
+  })
   if (!CONSUME_MODES.has(config.consumeMode)) throw invalidOption('consumeMode', config.consumeMode)
   return config
 }

@@ -27,7 +27,8 @@ export interface Message {
    *  @default none, delivered at once */
   readonly deliverAt?: Date | number | undefined
   /** Number of the queue that the broker puts the message into, from 0; a number too high means the
-   *  topic's last queue. Has no effect together with a delay or a sharding key. @default none */
+   *  topic's last queue. Cannot be used with a delay, a sharding key, a transaction or a batch.
+   *  @default none */
   readonly priority?: number | undefined
   /** Lite topic under `topic`, which has the type LITE: at most 64 characters of `a-z A-Z 0-9 _ -`.
    *  It chooses the queue, and cannot be used in a batch. @default none */

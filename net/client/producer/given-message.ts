@@ -10,6 +10,7 @@ import { checkedQueue, checkedTimeoutMs } from '../instance/arguments.ts'
 import { describeGiven, entriesOf, isFlag, itemsOf } from '../instance/given-values.ts'
 import { invalidOption, requireOptions } from '../instance/option-merge.ts'
 import type { Message, SendableMessage, SendOptions } from '../message/message.ts'
+import { isDelayed } from './delivery-time.ts'
 import { illegalMessage } from './illegal-message.ts'
 
 /** Properties that clients and brokers add. A received message has at least two: brokers add
@@ -90,6 +91,15 @@ function contentOf(
 function isPlainRecord(properties: object | null): boolean {
   if (properties === null || Object.getPrototypeOf(properties) !== Object.prototype) return false
   return !Object.hasOwn(properties, PropertyName.UNIQ_CLIENT_MESSAGE_ID_KEYIDX)
+}
+
+/**
+ * For a priority that the application has set. That of a received message gives way in silence.
+ * @throws {ClientError} `CLIENT_MESSAGE_ILLEGAL` where brokers would drop it
+ */
+export function checkPriority(message: Message, { shardingKey }: SendOptions): void {
+  if (!isDelayed(message) && shardingKey === undefined) return
+  throw illegalMessage('a priority has no effect together with a delay or a sharding key')
 }
 
 /** @throws {ClientError} `CLIENT_OPTION_INVALID`, `CLIENT_MESSAGE_ILLEGAL` for the sharding key */

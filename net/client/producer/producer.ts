@@ -28,7 +28,7 @@ import { yieldIfDue } from '../message/time-slice.ts'
 import { sendTraceHook } from '../trace/trace-hooks.ts'
 import { AutoBatch } from './auto-batch.ts'
 import { sendParts, splitBatch } from './batch-split.ts'
-import { checkSendOptions, toMessage } from './given-message.ts'
+import { checkPriority, checkSendOptions, toMessage } from './given-message.ts'
 import { messageIdsOf } from './message-ids.ts'
 import { recallMessage } from './message-recall.ts'
 import { openTrace } from './open-trace.ts'
@@ -188,9 +188,9 @@ export class Producer extends BackgroundLifecycle {
    * other, and resolves with a result for each request. The messages of a request are stored
    * together, one after the other in one queue, or not at all.
    *
-   * All messages must have the same `waitForStore`, no delay and no priority, and be no replies. They
-   * are not compressed. The first request that fails ends the batch: `batchesStored` of the error
-   * has the results before it. The bodies may change when the call has resolved or failed.
+   * All messages must have the same `waitForStore`, no delay and no priority, and be no replies.
+   * They are not compressed. The first request that fails ends the batch: `batchesStored` of the
+   * error has the results before it. The bodies may change when the call has resolved or failed.
    * @throws {ClientError} as {@link send}
    */
   sendBatch(
@@ -437,6 +437,7 @@ export class Producer extends BackgroundLifecycle {
     if (options !== NO_OPTIONS) checkSendOptions(options)
     const message = toMessage(given)
     this.#fields.check(message, options)
+    if (given.priority !== undefined) checkPriority(message, options)
     return message
   }
 

@@ -207,8 +207,9 @@ export class TransactionProducer extends Producer {
     options: SendOptions,
     onId: (messageId: string) => void,
   ): Promise<SendResult> {
-    if (isDelayed(toMessage(message))) {
-      const why = 'message cannot be sent: a transactional message cannot be delayed'
+    if (isDelayed(toMessage(message)) || message.priority !== undefined) {
+      const why =
+        'message cannot be sent: a transactional message cannot be delayed or have a priority'
       throw new ClientError('CLIENT_MESSAGE_ILLEGAL', why)
     }
     const { config, sendWith } = this.internals

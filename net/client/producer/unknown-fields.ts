@@ -1,7 +1,13 @@
-/** Warns of fields without effect in messages and options: mostly, their names are misspelt. */
+/**
+ * Finds fields without effect in messages and options: mostly, their names are misspelt. One that
+ * would change the delivery is an error, and the others get a warning.
+ */
 
 import type { Logger } from '../../../engine/base/logger.ts'
+import { invalidOption } from '../instance/option-merge.ts'
+import { ClientError } from '../message/client-error.ts'
 import type { Message, ReceivedMessage, SendOptions } from '../message/message.ts'
+import { illegalMessage } from './illegal-message.ts'
 import { PRODUCER_DEFAULTS } from './producer-options.ts'
 
 type Fields<T> = Readonly<Record<keyof T, true>>
@@ -90,8 +96,17 @@ const CLIENT_FIELDS = {
 /** The type `O`, which does not compile when {@link CLIENT_FIELDS} lacks one of its fields. */
 type Listed<O> = O & { readonly [K in Exclude<keyof O, keyof typeof CLIENT_FIELDS>]?: never }
 
-/** An application makes its messages in few places, so the first ones show its mistakes. */
-const SENDS_CHECKED = 100
+const MESSAGE_NAMES: ReadonlySet<string> = new Set(Object.keys(MESSAGE_FIELDS))
+const SEND_NAMES: ReadonlySet<string> = new Set(Object.keys(SEND_FIELDS))
+/** Fields that choose the time or the queue, also as RocketMQ's other clients call them. */
+const DELIVERY_FIELDS = [
+  'delay(time)?(ms|sec|seconds|level)?',
+  'deliver(at|timems|ytimestamp)',
+  'shardingkey|messagegroup|litetopic|priority',
+]
+const DELIVERY_FIELD = new RegExp(`^(${DELIVERY_FIELDS.join('|')})$`, 'i')
+/** Bounds the memory and the log for objects with ever new names. */
+const NAMES_MAX = 1_000
 
 /** Warns of options that no client has. */
 export function warnUnknownOptions<O extends object>(options: Listed<O>, logger: Logger): void {
@@ -100,28 +115,73 @@ export function warnUnknownOptions<O extends object>(options: Listed<O>, logger:
   }
 }
 
-/** Checks the messages and options of a producer's first sends. */
+/**
+ * Rejects options of other consumers that promise another delivery than this one has.
+ * @param implied the value that each of them has in effect; undefined where it has none
+ * @throws {ClientError} `CLIENT_OPTION_INVALID`
+ */
+export function rejectForeignOptions(
+  options: object,
+  consumer: string,
+  implied: Readonly<Record<string, unknown>>,
+): void {
+  for (const [name, value] of Object.entries(implied)) {
+    const given: unknown = Reflect.get(options, name) ?? value
+    if (given !== value) throw invalidOption(name, given, `none: a ${consumer} would ignore it`)
+  }
+}
+
+/** Checks the messages and options of a producer's sends. */
 export class SentFieldCheck {
   readonly #logger: Logger
-  #leftCount = SENDS_CHECKED
-  readonly #reported = new Set<string>()
+  /** The harmless names that have had their warning. */
+  readonly #reported = { message: new Set<string>(), options: new Set<string>() }
 
   constructor(logger: Logger) {
     this.#logger = logger
   }
 
+  /** @throws {ClientError} `CLIENT_MESSAGE_ILLEGAL`, `CLIENT_OPTION_INVALID` */
   check(message: object, options: object): void {
-    if (this.#leftCount === 0) return
-    this.#leftCount -= 1
-    for (const name of unknownIn(message, MESSAGE_FIELDS)) this.#report('messages', name)
-    for (const name of unknownIn(options, SEND_FIELDS)) this.#report('the options of a send', name)
+    for (const name in message) {
+      if (MESSAGE_NAMES.has(name) || this.#reported.message.has(name)) continue
+      if (!changesDelivery(name)) this.#report('message', name)
+      else if (isOnlyIn(message, options, SEND_NAMES, name)) {
+        const known = 'delayMs, deliverAt and delayLevel, and a send has the option shardingKey'
+        throw illegalMessage(`its field ${name} would be ignored: a message has ${known}`)
+      }
+    }
+    for (const name in options) {
+      if (SEND_NAMES.has(name) || this.#reported.options.has(name)) continue
+      if (!changesDelivery(name)) this.#report('options', name)
+      else if (isOnlyIn(options, message, MESSAGE_NAMES, name)) {
+        const advice = 'it has shardingKey, and delays and priorities belong to the message'
+        throw new ClientError('CLIENT_OPTION_INVALID', `a send has no option ${name}: ${advice}`)
+      }
+    }
   }
 
-  #report(what: string, name: string): void {
-    if (this.#reported.has(name)) return
-    this.#reported.add(name)
+  #report(place: 'message' | 'options', name: string): void {
+    if (this.#reported[place].size === NAMES_MAX) return
+    this.#reported[place].add(name)
+    const what = place === 'message' ? 'messages' : 'the options of a send'
     this.#logger.warn(`${what} have no field ${name}: it is not sent and has no effect`)
   }
+}
+
+function changesDelivery(name: string): boolean {
+  return DELIVERY_FIELD.test(name.replaceAll('_', ''))
+}
+
+/** Whether a field has a value that `other`, where it may belong, lacks. */
+function isOnlyIn(
+  given: object,
+  other: object,
+  otherNames: ReadonlySet<string>,
+  name: string,
+): boolean {
+  const value: unknown = Reflect.get(given, name) ?? undefined
+  return value !== undefined && !(otherNames.has(name) && Reflect.get(other, name) === value)
 }
 
 function unknownIn(given: object, known: object): readonly string[] {

@@ -13,6 +13,7 @@ import {
   PushConsumer,
   type PushConsumerOptions,
   type SendableMessage,
+  SimpleConsumer,
 } from '../../../../net/client/index.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import type { FakePeer } from '../../../helpers/fake-cluster.ts'
@@ -240,3 +241,27 @@ async function firstOf(topic: string, options: { nameServers: string[]; group: s
   for await (const message of consumer) return message
   throw new Error('the consumer was closed')
 }
+
+test.each([
+  [{ delay: 5_000 }, {}, 'CLIENT_MESSAGE_ILLEGAL'],
+  [{ delayTimeLevel: 3 }, {}, 'CLIENT_MESSAGE_ILLEGAL'],
+  [{ shardingKey: 'k' }, {}, 'CLIENT_MESSAGE_ILLEGAL'],
+  [{ priority: 1, delayMs: 1 }, {}, 'CLIENT_MESSAGE_ILLEGAL'],
+  [{ priority: 1 }, { shardingKey: 'k' }, 'CLIENT_MESSAGE_ILLEGAL'],
+  [{}, { delayMs: 5_000 }, 'CLIENT_OPTION_INVALID'],
+])('a field that changes delivery is never ignored: %j, %j', async (fields, options, code) => {
+  const producer = await place.start({ logger: silentLogger })
+  const sending = producer.send({ topic: 'T', body: 'x', ...fields }, options as never)
+  await expect(sending).rejects.toMatchObject({ code })
+})
+
+test.each([
+  [LitePullConsumer, { consumeMode: 'orderly' }],
+  [LitePullConsumer, { parentTopic: 'Chats' }],
+  [SimpleConsumer, { reconsumeTimesMax: 3 }],
+  [SimpleConsumer, { onMessage: String }],
+  [PushConsumer, { autoCommit: false, onMessage: String }],
+])('a consumer rejects an option of another kind that changes delivery: %#', async (kind, own) => {
+  const options = { nameServers: [place.cluster.nameServer.address], group: 'g', ...own }
+  await expect(kind.start(options as never)).rejects.toThrow('would ignore it')
+})
