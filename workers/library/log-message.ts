@@ -10,9 +10,9 @@ import { streamOfRecord } from '../../engine/stream/stream-names.ts'
 import { POSITIONS_TOPIC } from '../retention/kept-positions.ts'
 import { isRecord, isTopic, isWhole, QUEUE_ID_MAX, shown } from './arguments.ts'
 import {
+  checkClientFields,
   misspeltCondition,
   misspeltField,
-  warnOfClientFields,
   warnOfIgnored,
 } from './misspelt-fields.ts'
 import { illegal, PropertyWriter } from './property-writer.ts'
@@ -36,9 +36,9 @@ export interface MessageFields {
 
 /**
  * A message to append to a {@link LogStore}. Other members are ignored. One that looks misspelt,
- * such as `tag`, or that only the client has, such as `delayMs`, causes the process warning
- * `STORE_FIELD_IGNORED`. A misspelt condition, such as `expectedRevision`,
- * is rejected with `STORE_MESSAGE_ILLEGAL`.
+ * such as `tag`, causes the process warning `STORE_FIELD_IGNORED`. A misspelt condition, such as
+ * `expectedRevision`, and a field that only a broker obeys, such as `delayMs`, are rejected with
+ * `STORE_MESSAGE_ILLEGAL`.
  */
 export interface LogInput extends MessageFields {
   /** At most 127 bytes of UTF-8, without a slash. `rmq_sys_agena_positions` is reserved. */
@@ -132,7 +132,7 @@ export class MessageEncoder {
     if (typeof message !== 'object' || message === null) {
       throw illegal(`a message must be an object, not ${shown(message)}`)
     }
-    warnOfClientFields(message)
+    checkClientFields(message)
     const misspelt = misspeltField(message)
     if (misspelt !== undefined) this.#report(message, misspelt)
     const { topic, queueId = 0, flag = 0, body } = message

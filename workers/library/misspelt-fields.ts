@@ -3,6 +3,7 @@
  * fields are no mistake: programs pass on records that they have read, and objects of their own.
  */
 import { closestName } from '../../engine/base/closest-name.ts'
+import { illegal } from './property-writer.ts'
 
 const FIELDS = [
   'topic',
@@ -29,7 +30,6 @@ const CLIENT_FIELDS = [
   'deliverAt',
   'priority',
   'liteTopic',
-  'waitForStore',
   'shardingKey',
 ] as const
 /** As other event stores call it. */
@@ -40,20 +40,28 @@ const NAMES_MAX = 1_000
 
 /** The field that each other name is like; undefined for none. */
 const meanings = new Map<string, string | undefined>()
-const unreported = new Set(CLIENT_FIELDS)
+let isWaitReported = false
 
-/** Warns once per process of each field of the client's messages, which only a broker acts on. */
-export function warnOfClientFields(given: object): void {
-  const fields: Partial<Record<(typeof CLIENT_FIELDS)[number], unknown>> = given
+/**
+ * Rejects the fields of the client's messages by which a broker changes their delivery.
+ * @throws {StoreError} `STORE_MESSAGE_ILLEGAL`
+ */
+export function checkClientFields(given: object): void {
+  const fields: Partial<Record<(typeof CLIENT_FIELDS)[number] | 'waitForStore', unknown>> = given
   // Spelt out, because this runs for every message.
   const { delayMs, delayLevel, deliverAt, priority, liteTopic, waitForStore, shardingKey } = fields
   const any = delayMs ?? delayLevel ?? deliverAt ?? priority ?? liteTopic ?? waitForStore
   if ((any ?? shardingKey) === undefined) return
-  for (const name of unreported) {
-    if (fields[name] === undefined) continue
-    unreported.delete(name)
-    warnOfIgnored(`${name}: it takes effect only when a client sends to a broker`)
+  const why = 'takes effect only when a client sends to a broker'
+  for (const name of CLIENT_FIELDS) {
+    const value = fields[name] ?? undefined
+    if (value === undefined || (value === 0 && name.startsWith('delay'))) continue
+    // A received message only tells where it has come from.
+    if (name !== 'liteTopic' || !('offsetMessageId' in given)) throw illegal(`${name} ${why}`)
   }
+  if (waitForStore === undefined || isWaitReported) return
+  isWaitReported = true
+  warnOfIgnored(`waitForStore: it ${why}`)
 }
 
 export function warnOfIgnored(field: string): void {

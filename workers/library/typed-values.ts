@@ -5,7 +5,7 @@ import { describeError, StoreError, systemErrorCode } from '../../engine/base/er
 import { checkOffset, invalid, isRecord, shown } from './arguments.ts'
 import type { AnyKeys, LogBody, MessageFields } from './log-message.ts'
 import { type LogRecord, withRecordFields } from './log-record.ts'
-import { misspeltField, warnOfClientFields } from './misspelt-fields.ts'
+import { checkClientFields, misspeltField } from './misspelt-fields.ts'
 import { illegal } from './property-writer.ts'
 import type { Scan } from './scan.ts'
 import type { ScanRange } from './scan-options.ts'
@@ -104,7 +104,7 @@ export function checkCodec<T>(given: string | Codec<T> = 'json'): Codec<T> {
 export function checkFields(fields: AnyKeys<MessageFields>): AnyKeys<MessageFields> {
   if (fields === NO_FIELDS) return fields
   if (!isRecord(fields)) throw invalid('fields', fields, 'an object')
-  warnOfClientFields(fields)
+  checkClientFields(fields)
   const misspelt = misspeltField(fields)
   if (misspelt === undefined) return withRecordFields(fields)
   throw new StoreError('STORE_ARGUMENT_INVALID', `there is no message field ${misspelt}`)

@@ -1,7 +1,7 @@
 /** Goal: typed queues and streams, and the objects that reads return, hold no surprises. */
 import { Readable } from 'node:stream'
 import { inspect } from 'node:util'
-import { expect, test, vi } from 'vitest'
+import { expect, test } from 'vitest'
 import { openReader, openStore, type ScanRange } from '../../../workers/index.ts'
 import { temporaryFolder } from '../../helpers/temporary-folder.ts'
 
@@ -157,23 +157,23 @@ test("a query's result is appended again as it was edited", async () => {
   )
 })
 
-test("warns once of each of the client's fields, and appends the message", async () => {
+test('rejects the fields by which a broker changes the delivery', async () => {
   using folder = temporaryFolder('typed')
   await using store = await openStore(folder.path, OPTIONS)
-  using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined)
-  for (const fields of [
-    { flag: 1, delayMs: 5, liteTopic: undefined },
-    { flag: 1, delayMs: 6 },
+  const illegal = { code: 'STORE_MESSAGE_ILLEGAL' }
+  for (const own of [
+    { delayMs: 5 },
+    { deliverAt: new Date() },
+    { priority: 0 },
+    { liteTopic: 'a' },
   ]) {
-    await store.append({ topic: 'T', body: '1', ...fields })
-    await store.queue('T').append(1, { ...fields, ...{ deliverAt: new Date() } })
+    const fields = { flag: 1, ...own }
+    await expect(store.append({ topic: 'T', body: '1', ...fields })).rejects.toMatchObject(illegal)
+    await expect(store.queue('T').append(1, fields)).rejects.toMatchObject(illegal)
   }
-  const code = { code: 'STORE_FIELD_IGNORED' }
-  expect(warn.mock.calls).toEqual([
-    [expect.stringContaining('delayMs'), code],
-    [expect.stringContaining('deliverAt'), code],
-  ])
-  expect(store.range('T').maxOffset).toBe(4)
+  const received = { delayMs: 0, liteTopic: 'a', offsetMessageId: 'AB' }
+  await store.append({ topic: 'T', body: '1', ...received })
+  expect(store.range('T').maxOffset).toBe(1)
 })
 
 test('holders names the queue that keeps the log, until it is trimmed', async () => {
