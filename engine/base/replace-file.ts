@@ -8,6 +8,11 @@ import { FOLDER_SYNC_FLAGS, isFolderSyncMissing, outlastUse } from './windows-fi
 const TEMPORARY_SUFFIX = '.tmp'
 /** The backup of the previous contents (Java: MixAll.string2File). */
 export const BACKUP_SUFFIX = '.bak'
+/** Node's permission model disables `fsync`. Writes are then synchronous, and a power loss can undo
+ *  the last replacement. Stores do not open under it. */
+const HAS_SYNC = process.permission === undefined
+const { O_CREAT, O_SYNC, O_TRUNC, O_WRONLY } = constants
+const WRITE_FLAGS = O_WRONLY | O_CREAT | O_TRUNC | (HAS_SYNC ? 0 : O_SYNC)
 
 /**
  * Replaces the contents of a file. After a crash at any step, `path` holds either the old or the
@@ -36,7 +41,7 @@ export async function replaceFile(
     throw error
   }
   // The new name is durable only after its folder is synced.
-  await syncFolder(dirname(path))
+  if (HAS_SYNC) await syncFolder(dirname(path))
 }
 
 async function writeSynced(
@@ -44,12 +49,12 @@ async function writeSynced(
   contents: string | Uint8Array | Uint8Array[],
   { mode, usualMode }: { readonly mode: number | undefined; readonly usualMode: number },
 ): Promise<void> {
-  const file = await open(path, 'w', mode ?? usualMode)
+  const file = await open(path, WRITE_FLAGS, mode ?? usualMode)
   try {
     // A file that a crash has left keeps its mode when it is opened.
     if (mode !== undefined) await file.chmod(mode)
     await (Array.isArray(contents) ? writePieces(file, contents) : file.writeFile(contents))
-    await file.sync()
+    if (HAS_SYNC) await file.sync()
   } finally {
     await file.close()
   }

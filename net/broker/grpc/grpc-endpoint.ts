@@ -87,6 +87,10 @@ export class GrpcEndpoint implements Capability {
     const { config, logger } = this.#parts
     this.#hasLayouts = true
     if (!config.grpcServerEnable) return
+    if (!canGenerateCode()) {
+      const remedy = 'remove --disallow-code-generation-from-strings, or set grpcServerEnable=false'
+      return logger.warn(`gRPC is off, because Node.js forbids its generated codecs: ${remedy}`)
+    }
     const isListening = (await this.#listenOn(config.grpcServerPort)) || (await this.#listenOn(0))
     if (!isListening) return
     this.#server.on('error', (error) => logger.error(`cannot accept gRPC: ${error.message}`))
@@ -225,5 +229,16 @@ export class GrpcEndpoint implements Capability {
     })
     const body = this.replicas?.encode()
     return createResponse(request, ResponseCode.SUCCESS, { extFields, body })
+  }
+}
+
+/** protobufjs builds its codecs with `Function`. */
+function canGenerateCode(): boolean {
+  try {
+    Reflect.construct(Function, [])
+    return true
+  } catch (error) {
+    if (error instanceof EvalError) return false
+    throw error
   }
 }

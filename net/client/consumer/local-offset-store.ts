@@ -1,6 +1,6 @@
 import { readFile, stat } from 'node:fs/promises'
 import { homedir } from 'node:os'
-import { join } from 'node:path'
+import { join, resolve } from 'node:path'
 import { describeError, systemErrorCode } from '../../../engine/base/errors.ts'
 import { replaceFile } from '../../../engine/base/replace-file.ts'
 import { decodeFile, encodeBody } from '../../protocol/json-shape.ts'
@@ -52,6 +52,10 @@ export class LocalOffsetStore implements OffsetStore {
 
   /** Reads the backup when the file is missing, empty or damaged. */
   async load(): Promise<void> {
+    if (process.permission?.has('fs.write', resolve(this.#path)) === false) {
+      const message = `Node's permission model forbids writing ${this.#path}: use --allow-fs-write`
+      throw new ClientError('CLIENT_OFFSET_FILE_UNWRITABLE', message)
+    }
     const { offsets, savedMs } = await this.#readEither()
     this.#savedMs = new Map(offsets.map(({ queue }) => [queue.topic, savedMs]))
     this.#stored = new Map(offsets.map((entry) => [queueKey(entry.queue), entry]))

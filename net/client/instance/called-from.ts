@@ -1,7 +1,7 @@
-/** Has the result of `prepareStackTrace` as its stack. */
-interface Trace {
-  readonly stack?: unknown
-}
+import { runInNewContext } from 'node:vm'
+
+/** With `--frozen-intrinsics`, only the `Error` of another realm takes settings. */
+const Traced: ErrorConstructor = Object.isFrozen(Error) ? runInNewContext('Error') : Error
 
 /**
  * Whether the function `name` awaits the caller of this function, also through other async
@@ -9,16 +9,15 @@ interface Trace {
  * down every promise of the process. A stack ends at timers and at `Promise.race`.
  */
 export function isCalledFrom(name: string): boolean {
-  const { stackTraceLimit } = Error
-  const prepare: unknown = Reflect.get(Error, 'prepareStackTrace')
-  const trace: Trace = {}
+  const { stackTraceLimit } = Traced
+  const prepare: unknown = Reflect.get(Traced, 'prepareStackTrace')
   try {
-    Error.stackTraceLimit = Number.POSITIVE_INFINITY
-    Error.prepareStackTrace = (_, sites) => sites.some((site) => site.getFunctionName() === name)
-    Error.captureStackTrace(trace)
-    return trace.stack === true
+    Traced.stackTraceLimit = Number.POSITIVE_INFINITY
+    Traced.prepareStackTrace = (_, sites) => sites.some((site) => site.getFunctionName() === name)
+    const prepared: unknown = new Traced().stack
+    return prepared === true
   } finally {
-    Error.stackTraceLimit = stackTraceLimit
-    Reflect.set(Error, 'prepareStackTrace', prepare)
+    Traced.stackTraceLimit = stackTraceLimit
+    Reflect.set(Traced, 'prepareStackTrace', prepare)
   }
 }

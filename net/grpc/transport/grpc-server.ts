@@ -28,7 +28,6 @@ export interface ServerParts extends EntranceParts {
 }
 
 export class GrpcServer implements ConnectionHost {
-  readonly schema = new HeaderSchema(metadataReaders(loadMethods()))
   readonly output = new SharedOutput()
   readonly loneClient = new LoneClient()
   readonly budget = new MemoryBudget(this)
@@ -39,6 +38,7 @@ export class GrpcServer implements ConnectionHost {
   readonly #admission: Admission
   readonly #connections = new Set<GrpcConnection>()
   #isClosing = false
+  #schema: ReturnType<typeof loadSchema> | undefined
 
   constructor(parts: ServerParts, onCall: (call: Call) => void) {
     this.log = parts.log
@@ -49,6 +49,11 @@ export class GrpcServer implements ConnectionHost {
     this.#parts = parts
     const { connectionCountMax } = this.budget
     this.#entrance = new Entrance(parts, connectionCountMax, (socket) => this.#begin(socket))
+  }
+
+  /** Loaded for the first client: the layouts of lite topics need the gateway, but no codecs. */
+  get schema(): ReturnType<typeof loadSchema> {
+    return (this.#schema ??= loadSchema())
   }
 
   get requestBytesMax(): number {
@@ -121,4 +126,8 @@ function addressOf(socket: ClientSocket): PeerAddress {
     localPort: socket.localPort ?? 0,
     isEncrypted: socket.encrypted === true,
   }
+}
+
+function loadSchema() {
+  return new HeaderSchema(metadataReaders(loadMethods()))
 }
