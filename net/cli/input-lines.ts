@@ -4,15 +4,10 @@
  * be split as bytes, is converted to UTF-8.
  */
 import type { Readable } from 'node:stream'
-import type { TextDecoder } from 'node:util'
+import { TextDecoder } from 'node:util'
+import { getBOMEncoding } from '@exodus/bytes/encoding-lite.js'
 import { MIB } from '../../engine/base/units.ts'
-import {
-  encodingMark,
-  mayBecomeMark,
-  TextEncodingError,
-  textDecoder,
-  unmarkedEncoding,
-} from '../protocol/text-encoding.ts'
+import { TextEncodingError, wideText } from '../protocol/text-encoding.ts'
 
 export interface InputLine {
   /** From 1. */
@@ -20,26 +15,21 @@ export interface InputLine {
   readonly bytes: Buffer
 }
 
-export interface InputLineOptions {
-  /** Whether the first character is ASCII: UTF-16 is then detected without a byte-order mark. */
-  readonly isAscii?: boolean
-}
-
 /** Longest line: a file without line ends must not fill the memory. */
 const LINE_BYTES_MAX = 256 * MIB
+/** The longest byte-order mark, that of UTF-32, begins like that of UTF-16. */
+const UTF32_MARK = Buffer.from('fffe0000', 'hex')
+const UTF8_MARK_BYTES = 3
 const LINE_FEED = 0x0a
 const CARRIAGE_RETURN = 0x0d
 
 /** @throws {TextEncodingError} `TEXT_ENCODING_INVALID` with the line's number */
-export async function* inputLines(
-  input: Readable,
-  options: InputLineOptions = {},
-): AsyncGenerator<InputLine, void, undefined> {
+export async function* inputLines(input: Readable): AsyncGenerator<InputLine, void, undefined> {
   let number = 1
   let parts: Buffer[] = []
   let partBytes = 0
   try {
-    for await (const chunk of utf8Chunks(input, options)) {
+    for await (const chunk of utf8Chunks(input)) {
       let start = 0
       for (let end = chunk.indexOf(LINE_FEED); end !== -1; end = chunk.indexOf(LINE_FEED, start)) {
         parts.push(chunk.subarray(start, end))
@@ -72,10 +62,7 @@ function withoutReturn(line: Buffer): Buffer {
 }
 
 /** The bytes of `input` without a byte-order mark, converted from UTF-16 if necessary. */
-async function* utf8Chunks(
-  input: Readable,
-  { isAscii = false }: InputLineOptions,
-): AsyncGenerator<Buffer, void, undefined> {
+async function* utf8Chunks(input: Readable): AsyncGenerator<Buffer, void, undefined> {
   let head = Buffer.alloc(0)
   let decoder: TextDecoder | undefined
   let isBegun = false
@@ -86,25 +73,28 @@ async function* utf8Chunks(
       continue
     }
     head = Buffer.concat([head, bytes])
-    if (mayBecomeMark(head)) continue
+    if (head.length < UTF32_MARK.length && !head.includes(LINE_FEED)) continue
     isBegun = true
-    decoder = decoderOf(head, isAscii)
+    decoder = decoderOf(head)
     yield begun(head, decoder)
   }
-  if (!isBegun) yield begun(head, undefined)
+  if (!isBegun) {
+    decoder = decoderOf(head)
+    yield begun(head, decoder)
+  }
   if (decoder !== undefined) yield recoded(decoder)
 }
 
 /** Undefined for UTF-8, which needs none. */
-function decoderOf(head: Buffer, isAscii: boolean): TextDecoder | undefined {
-  const marked = encodingMark(head)?.encoding
-  const encoding = marked ?? (isAscii ? unmarkedEncoding(head) : 'utf-8')
-  return encoding === 'utf-8' ? undefined : textDecoder(encoding)
+function decoderOf(head: Buffer): TextDecoder | undefined {
+  if (UTF32_MARK.equals(head.subarray(0, UTF32_MARK.length))) throw wideText()
+  const encoding = getBOMEncoding(head) ?? 'utf-8'
+  return encoding === 'utf-8' ? undefined : new TextDecoder(encoding, { fatal: true })
 }
 
 function begun(head: Buffer, decoder: TextDecoder | undefined): Buffer {
   if (decoder !== undefined) return recoded(decoder, head)
-  return head.subarray(encodingMark(head)?.markBytes ?? 0)
+  return head.subarray(getBOMEncoding(head) === null ? 0 : UTF8_MARK_BYTES)
 }
 
 /** Converts `bytes` to UTF-8; without them, the rest that the decoder has buffered. */

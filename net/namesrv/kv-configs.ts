@@ -4,7 +4,8 @@ import { systemErrorCode } from '../../engine/base/errors.ts'
 import { pathExists } from '../../engine/base/path-exists.ts'
 import { replaceFile } from '../../engine/base/replace-file.ts'
 import { SerialTasks } from '../../engine/base/serial-tasks.ts'
-import { decodeFile, encodeBody, object, text, textMap } from '../protocol/json-shape.ts'
+import { decodeFile } from '../protocol/json-file.ts'
+import { encodeBody, object, text, textMap } from '../protocol/json-shape.ts'
 import { NameServerError } from './errors.ts'
 
 /** The file of Java's name server (KVConfigSerializeWrapper). */

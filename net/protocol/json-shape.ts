@@ -8,7 +8,6 @@ import { fieldInvalid, fieldMissing, ProtocolError } from './errors.ts'
 import { parseInt32, parseInt64, saturateInt64 } from './field-value.ts'
 import type { LooseObject, LooseValue } from './loose-json.ts'
 import { parseLooseJson, stringifyLooseJson } from './loose-json.ts'
-import { decodeText, lineNotInUtf8, TextEncodingError } from './text-encoding.ts'
 
 export interface JsonShape<T> {
   /**
@@ -29,23 +28,6 @@ export type ShapeOf<S> = S extends JsonShape<infer T> ? T : never
 export function decodeBody<T>(shape: JsonShape<T>, body: Buffer): T {
   if (body.length === 0) throw new ProtocolError('PROTOCOL_BODY_INVALID', '', 'the body is empty')
   return shape.read(parseLooseJson(body.toString('utf8')), '')
-}
-
-/**
- * Reads a file in the form of a body, written by Java or edited by people.
- * @param misspelt gets a sentence for each misspelt member; without it, such a member is an error
- * @throws {ProtocolError} @throws {TextEncodingError} `TEXT_ENCODING_INVALID`
- */
-export function decodeFile<T>(shape: JsonShape<T>, contents: Buffer, misspelt?: string[]): T {
-  const given = decodeText(contents)
-  if (given === undefined) {
-    const line = lineNotInUtf8(contents)
-    throw new TextEncodingError(`line ${line} is not in UTF-8: save the file in UTF-8`)
-  }
-  const found = misspelt ?? []
-  const value = shape.read(parseLooseJson(given), '', found)
-  if (misspelt !== undefined || found[0] === undefined) return value
-  throw new ProtocolError('PROTOCOL_BODY_INVALID', '', found[0])
 }
 
 /** Writes a body as RocketMQ 5.5.0 reads it. */

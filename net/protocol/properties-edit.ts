@@ -1,5 +1,6 @@
 /** Changes settings in a properties file that people write: comments and order stay. */
 import { readFile, realpath, stat } from 'node:fs/promises'
+import { getBOMEncoding } from '@exodus/bytes/encoding-lite.js'
 import { systemErrorCode } from '../../engine/base/errors.ts'
 import { replaceFile } from '../../engine/base/replace-file.ts'
 import {
@@ -8,10 +9,11 @@ import {
   parseJavaProperties,
   propertyLines,
 } from './java-properties.ts'
-import { decodeText, encodingMark, unmarkedEncoding } from './text-encoding.ts'
+import { decodeValidText } from './text-encoding.ts'
 
 const LINE_END = /(\r\n|\r|\n)/
 const PERMISSION_BITS = 0o777
+const UTF8_MARK_BYTES = 3
 
 /**
  * The text of a properties file with other values. A setting keeps its place, a new one is added at
@@ -67,12 +69,11 @@ export async function editPropertiesFile(
 
 /** Keeps the bytes of all other lines, whatever their encoding. */
 function editContents(contents: Buffer, changes: ReadonlyMap<string, string>): Buffer {
-  const { encoding, markBytes } = encodingMark(contents) ?? {
-    encoding: unmarkedEncoding(contents),
-    markBytes: 0,
-  }
+  const marked = getBOMEncoding(contents)
   // RocketMQ cannot read UTF-16, so it becomes UTF-8.
-  if (encoding !== 'utf-8') return Buffer.from(editProperties(decodeText(contents) ?? '', changes))
+  if (marked?.startsWith('utf-16'))
+    return Buffer.from(editProperties(decodeValidText(contents), changes))
+  const markBytes = marked === null ? 0 : UTF8_MARK_BYTES
   const edited = editProperties(contents.toString('latin1', markBytes), changes)
   return Buffer.concat([contents.subarray(0, markBytes), Buffer.from(edited, 'latin1')])
 }

@@ -1,10 +1,12 @@
+import { isAscii, isUtf8 } from 'node:buffer'
 import { existsSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
+import { getBOMEncoding } from '@exodus/bytes/encoding-lite.js'
 import { failureAt } from '../../engine/base/errors.ts'
 import { type Logger, stderrLogger } from '../../engine/base/logger.ts'
 import { type JavaProperty, parseJavaProperties } from './java-properties.ts'
 import { shownValue } from './secrets.ts'
-import { decodeText } from './text-encoding.ts'
+import { decodeText, decodeValidText } from './text-encoding.ts'
 
 /** A properties file of RocketMQ, such as `broker.conf`. */
 export interface ConfigFile {
@@ -39,12 +41,12 @@ function propertiesOf(path: string, contents: Buffer, logger: Logger): JavaPrope
     warnOfEncoding(path, property, encoding, logger)
     return property
   }
+  // ASCII is the same in both encodings; a byte-order mark leaves no doubt either.
+  const isSure = isAscii(contents) || getBOMEncoding(contents) !== null
+  if (isSure) return parseJavaProperties(decodeValidText(contents))
   const text = decodeText(contents)
-  // ASCII is the same in both encodings; a byte-order mark or UTF-16 leaves no doubt either.
-  const isSure = text?.length === contents.length || text !== contents.toString()
-  if (text !== undefined && isSure) return parseJavaProperties(text)
   const inJava = parseJavaProperties(contents.toString('latin1'))
-  if (text === undefined) return inJava.map((property) => warned(property, JAVA))
+  if (!isUtf8(contents)) return inJava.map((property) => warned(property, JAVA))
   return parseJavaProperties(text).map((property, at) => {
     const other = inJava[at]
     if (other === undefined || other.value === property.value) return property

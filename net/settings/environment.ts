@@ -11,6 +11,7 @@ import { readFileSync } from 'node:fs'
 import { didYouMean, foldedName } from '../../engine/base/closest-name.ts'
 import { systemErrorCode } from '../../engine/base/errors.ts'
 import { shownValue } from '../protocol/secrets.ts'
+import { decodeText } from '../protocol/text-encoding.ts'
 import { misspeltGuard } from '../remoting/security-settings.ts'
 
 export type Environment = Readonly<Record<string, string | undefined>>
@@ -95,7 +96,7 @@ function hintFor(name: string, keys: readonly string[]): string {
 
 function contentOf({ name, key, value }: Variable, invalid: (message: string) => Error): string {
   try {
-    return readFileSync(value, 'utf8')
+    return decodeText(readFileSync(value))
   } catch (error) {
     // Without the cause, which quotes the path: that may be the secret itself, by mistake.
     throw invalid(`${name}: cannot read ${shownValue(key, value)}: ${systemErrorCode(error)}`)

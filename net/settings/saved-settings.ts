@@ -21,6 +21,7 @@ import {
   propertiesToMap,
 } from '../protocol/java-properties.ts'
 import type { GivenSource } from '../protocol/runtime-info.ts'
+import { decodeText } from '../protocol/text-encoding.ts'
 import type { SettingTable, Values } from './setting-table.ts'
 
 const HEADER = '# Settings that requests have changed, revision '
@@ -215,7 +216,7 @@ export class SavedSettings {
 
   async #readFile(path: string): Promise<Copy | undefined> {
     try {
-      const text = await readFile(path, 'utf8')
+      const text = decodeText(await readFile(path))
       const revision = Number(REVISION.exec(text)?.[1] ?? 0)
       if (revision === 0 || text.includes('\0')) throw new SyntaxError('it is corrupt')
       return { path, revision, texts: propertiesToMap(parseJavaProperties(text)) }

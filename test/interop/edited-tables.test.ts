@@ -1,6 +1,6 @@
 /** Agena reads tables that were edited by hand like Apache RocketMQ. */
 import { expect, test } from 'vitest'
-import { decodeFile } from '../../net/protocol/json-shape.ts'
+import { decodeFile } from '../../net/protocol/json-file.ts'
 import { TopicConfigTable } from '../../net/protocol/topic-config.ts'
 import { EDITED_TOPICS } from '../helpers/edited-topics.ts'
 import { describeWithJava } from './lane.ts'

@@ -6,9 +6,9 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { pathExists } from '../../../engine/base/path-exists.ts'
 import { replaceStoreFile } from '../../../engine/file/store-writes.ts'
+import { decodeFile } from '../../protocol/json-file.ts'
 import {
   boolean,
-  decodeFile,
   encodeBody,
   type JsonShape,
   list,

@@ -2,7 +2,8 @@
 
 import { readFile } from 'node:fs/promises'
 import { ProtocolError } from '../../protocol/errors.ts'
-import { decodeFile, type JsonShape, list } from '../../protocol/json-shape.ts'
+import { decodeFile } from '../../protocol/json-file.ts'
+import { type JsonShape, list } from '../../protocol/json-shape.ts'
 import {
   SubscriptionGroupConfig,
   SubscriptionGroupTable,

@@ -1,5 +1,6 @@
 /** The JSON file of `agena bench run`. Reports and comparisons are made of nothing else. */
 import { readFileSync } from 'node:fs'
+import { decodeText } from '../../protocol/text-encoding.ts'
 import { LoadError } from '../load/errors.ts'
 import type { LatencySummary, SecondP99 } from '../load/latency-log.ts'
 import type { FlushFigures } from './host/flush-meter.ts'
@@ -146,7 +147,7 @@ export interface SweepStep extends Measurement {
 export function readRunResults(path: string): RunResults {
   let results: Partial<RunResults> | null
   try {
-    results = JSON.parse(readFileSync(path, 'utf8'))
+    results = JSON.parse(decodeText(readFileSync(path)))
   } catch (cause) {
     throw new LoadError('LOAD_RESULTS_INVALID', `cannot read ${path}`, { cause })
   }

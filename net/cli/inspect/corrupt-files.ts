@@ -4,7 +4,8 @@ import { AgenaError, systemErrorCode } from '../../../engine/base/errors.ts'
 import { parseJson } from '../../../engine/base/json-checks.ts'
 import { type FileSystem, readWholeFile } from '../../../engine/file/file-system.ts'
 import { type StoreFile, storeFiles } from '../../../engine/file/store-files.ts'
-import { decodeFile, object } from '../../protocol/json-shape.ts'
+import { decodeFile } from '../../protocol/json-file.ts'
+import { object } from '../../protocol/json-shape.ts'
 
 /** A running broker writes entries into its large tables, so a read may see half of one. */
 const READ_COUNT = 3

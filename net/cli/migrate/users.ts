@@ -25,7 +25,8 @@ import {
   readPlainAcl,
 } from '../../client/admin/plain-acl.ts'
 import { importExternal } from '../../client/message/external-package.ts'
-import { decodeFile, type JsonShape } from '../../protocol/json-shape.ts'
+import { decodeFile } from '../../protocol/json-file.ts'
+import { type JsonShape } from '../../protocol/json-shape.ts'
 import { SubscriptionGroupTable } from '../../protocol/subscription-group.ts'
 import { TopicConfigTable } from '../../protocol/topic-config.ts'
 import { isAddress } from '../../remoting/address.ts'

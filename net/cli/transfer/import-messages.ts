@@ -10,7 +10,7 @@ import { withKnownFolders } from '../../../engine/store/found-store.ts'
 import { loadLibrarySettings } from '../../../engine/store/library-settings.ts'
 import { manifestCopyPath } from '../../../engine/store/tier-mark.ts'
 import { type LogStore, openStoreOf } from '../../../workers/library/log-store.ts'
-import { TextEncodingError } from '../../protocol/text-encoding.ts'
+import { TextEncodingError, wideText } from '../../protocol/text-encoding.ts'
 import { inputLines } from '../input-lines.ts'
 import { shardStoresOf } from '../shards/shard-stores.ts'
 import { printNote } from '../terminal.ts'
@@ -168,7 +168,8 @@ interface JsonLine {
 /** Lines with JSON. A carriage return ends a line too, since JSON texts contain none. */
 async function* jsonLines(input: Readable): AsyncGenerator<JsonLine, void, undefined> {
   let returnCount = 0
-  for await (const { number, bytes } of inputLines(input, { isAscii: true })) {
+  for await (const { number, bytes } of inputLines(input)) {
+    if (number === 1 && bytes.subarray(0, 2).includes(0)) throw wideText()
     if (!isUtf8(bytes)) throw invalid(number + returnCount, 'it is not in UTF-8')
     const texts = bytes.toString().split('\r')
     for (const [at, text] of texts.entries()) {

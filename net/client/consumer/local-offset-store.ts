@@ -3,7 +3,7 @@ import { homedir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { describeError, systemErrorCode } from '../../../engine/base/errors.ts'
 import { replaceFile } from '../../../engine/base/replace-file.ts'
-import { decodeFile, encodeBody } from '../../protocol/json-shape.ts'
+import { encodeBody } from '../../protocol/json-shape.ts'
 import { OffsetTable } from '../../protocol/offset-table.ts'
 import type { ClientLog } from '../instance/client-log.ts'
 import { ClientError } from '../message/client-error.ts'
@@ -152,6 +152,8 @@ async function readOffsets(path: string): Promise<readonly QueueOffset[] | undef
     throw error
   }
   if (contents.length === 0) return undefined
+  // Other clients need not load the decoders.
+  const { decodeFile } = await import('../../protocol/json-file.ts')
   const { offsetTable } = decodeFile(OffsetTable, contents)
   return offsetTable.map(([queue, offset]) => ({ queue, offset }))
 }

@@ -4,19 +4,15 @@
  */
 import { Readable } from 'node:stream'
 import { expect, test } from 'vitest'
-import { type InputLineOptions, inputLines } from '../../../net/cli/input-lines.ts'
+import { inputLines } from '../../../net/cli/input-lines.ts'
 
-async function linesOf(
-  input: Buffer,
-  pieceBytes: number,
-  options?: InputLineOptions,
-): Promise<Buffer[]> {
+async function linesOf(input: Buffer, pieceBytes: number): Promise<Buffer[]> {
   const pieces: Buffer[] = []
   for (let at = 0; at < input.length; at += pieceBytes) {
     pieces.push(input.subarray(at, at + pieceBytes))
   }
   const lines: Buffer[] = []
-  for await (const { number, bytes } of inputLines(Readable.from(pieces), options)) {
+  for await (const { number, bytes } of inputLines(Readable.from(pieces))) {
     lines.push(bytes)
     expect(number).toBe(lines.length)
   }
@@ -56,12 +52,6 @@ test.each<[string, Buffer, readonly (string | Buffer)[]]>([
       expected.filter(({ length }) => length > 0),
     )
   }
-})
-
-test('UTF-16 without a mark is recognised where lines begin with ASCII', async () => {
-  const input = Buffer.from('{"a":"é"}\n', 'utf16le')
-  expect(await linesOf(input, 64, { isAscii: true })).toEqual([Buffer.from('{"a":"é"}')])
-  expect(await linesOf(input.swap16(), 64, { isAscii: true })).toEqual([Buffer.from('{"a":"é"}')])
 })
 
 test.each([

@@ -156,7 +156,7 @@ test.each([
   ['with a mark', '\ufeff{"topic":"T","body":"é\u2028"}\r\n\r\n{"topic":"T","body":"two"}'],
   [
     'in UTF-16',
-    Buffer.from('{"topic":"T","body":"é\u2028"}\r\n{"topic":"T","body":"two"}', 'utf16le'),
+    Buffer.from('\ufeff{"topic":"T","body":"é\u2028"}\r\n{"topic":"T","body":"two"}', 'utf16le'),
   ],
   ['with old line ends', '{"topic":"T","body":"é\u2028"}\r{"topic":"T","body":"two"}\r'],
 ])('lines %s are read', async (_, input) => {
@@ -236,7 +236,9 @@ test('nothing is imported into a store that is in use, or whose files tell no si
   const lock = takeStoreLock(nodeFileSystem(), join(store.directory, 'lock'))
   const locked = await runAgena(words, { input: line })
   expect([locked.exitCode, locked.stdout]).toEqual([1, ''])
-  expect(locked.stderr).toMatch(/^agena: this store is already open, in this or another process: .* \(STORE_LOCKED\)$/m)
+  expect(locked.stderr).toMatch(
+    /^agena: this store is already open, in this or another process: .* \(STORE_LOCKED\)$/m,
+  )
   lock.release()
   expect((await callAgena(words, { input: line })).stdout).toBe('1 message appended\n')
   const [printed] = await exported(store.directory, 'T')

@@ -35,7 +35,7 @@ test.each([
   ['UTF-8 with a mark', Buffer.from(`\ufeff${TEXT}`)],
   ['UTF-16', Buffer.from(`\ufeff${TEXT}`, 'utf16le')],
   ['UTF-16 of the other order', Buffer.from(`\ufeff${TEXT}`, 'utf16le').swap16()],
-  ['UTF-16 without a mark', Buffer.from(TEXT, 'utf16le')],
+  ['UTF-8 with a mark and old line ends', `\ufeff${TEXT.replaceAll('\n', '\r')}`],
   ['ASCII with escapes', TEXT.replace('ö', '\\u00f6').replace('ß', '\\u00df')],
 ])('%s is read without a word', async (_, contents) => {
   expect(await settingsIn(contents)).toEqual(SETTINGS)
@@ -74,8 +74,10 @@ test('an error names the file and line', async () => {
     code: 'JAVA_PROPERTIES_INVALID',
     message: `${path}: line 2: \\u without four hexadecimal digits`,
   })
-  await expect(settingsIn(Buffer.from([0xff, 0xfe, 0, 0]))).rejects.toMatchObject({
-    code: 'TEXT_ENCODING_INVALID',
-    message: `${path}: the text is in UTF-32: save it in UTF-8`,
-  })
+  for (const wide of [Buffer.from('fffe000061000000', 'hex'), Buffer.from(TEXT, 'utf16le')]) {
+    await expect(settingsIn(wide)).rejects.toMatchObject({
+      code: 'TEXT_ENCODING_INVALID',
+      message: expect.stringContaining(`${path}: the text is in UTF-32, or in UTF-16 without`),
+    })
+  }
 })

@@ -60,7 +60,7 @@ async function readAccessFile(path: string): Promise<PlainAclFile> {
   const bytes = await readFile(path)
   try {
     // An unknown encoding does no harm in comments, and is rejected in values.
-    return { path, text: decodeText(bytes) ?? bytes.toString() }
+    return { path, text: decodeText(bytes) }
   } catch (error) {
     throw failureAt(path, error)
   }

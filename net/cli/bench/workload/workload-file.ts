@@ -4,6 +4,7 @@ import { existsSync, readFileSync } from 'node:fs'
 import { basename, dirname, resolve } from 'node:path'
 import { parse } from 'yaml'
 import { I64_BYTES, MIB } from '../../../../engine/base/units.ts'
+import { decodeText } from '../../../protocol/text-encoding.ts'
 import { LoadError } from '../../load/errors.ts'
 import { PAYLOAD_BYTES_MAX, readPayload } from '../../load/mix/mix-options.ts'
 
@@ -90,7 +91,7 @@ function readFields(path: string): Fields {
   let document: unknown
   try {
     // Some of OMB's files repeat a key; its parser takes the last value.
-    document = parse(readFileSync(path, 'utf8'), { uniqueKeys: false })
+    document = parse(decodeText(readFileSync(path)), { uniqueKeys: false })
   } catch (cause) {
     throw new LoadError('LOAD_WORKLOAD_INVALID', `cannot read the workload ${path}`, { cause })
   }

@@ -112,7 +112,6 @@ test.each([
 test.each([
   ['has a byte-order mark', `\ufeff${ONE}`],
   ['is in UTF-16', Buffer.from(`\ufeff${ONE}`, 'utf16le')],
-  ['is in UTF-16 without a mark', Buffer.from(ONE, 'utf16le')],
   ['has a comment and a comma too many', '// mine\n{"word":"one",}'],
   ['spells a name in another case', '{"Word":"one"}'],
 ])('a file is read that %s', (_, contents) => {
@@ -131,7 +130,8 @@ test('a name that looks like another one is asked about', () => {
 test.each([
   [Buffer.from('{"word":\n"caf\xe9"}', 'latin1'), 'line 2 is not in UTF-8: save the file in UTF-8'],
   [Buffer.from('{"word":\n"one"'), 'no comma between members at line 2, character 6'],
-  [Buffer.from([0xff, 0xfe, 0, 0, 0x7b, 0, 0, 0]), 'the text is in UTF-32: save it in UTF-8'],
+  [Buffer.from([0xff, 0xfe, 0, 0, 0x7b, 0, 0, 0]), 'the text is in UTF-32'],
+  [Buffer.from(ONE, 'utf16le'), 'UTF-16 without a byte-order mark'],
   [Buffer.alloc(16), 'no value at character 1'],
 ])('what keeps a file from being read is named: %#', (contents, why) => {
   writeFileSync(path, contents)

@@ -7,7 +7,7 @@ import { temporaryFolder } from '../../../helpers/temporary-folder.ts'
 const BASE = 'topics: 2\npartitionsPerTopic: 3\nmessageSize: 16\ntestDurationMinutes: 5\n'
 
 /** Reads a file in the layout of OMB's repository. */
-function read(text: string): Workload {
+function read(text: string | Buffer): Workload {
   using folder = temporaryFolder()
   for (const name of ['workloads', 'payload']) mkdirSync(join(folder.path, name))
   writeFileSync(join(folder.path, 'payload/16.data'), 'sixteen bytes ok')
@@ -27,6 +27,13 @@ test('reads numbers, keys and the payload beside the folder of workloads', () =>
     payloads: [Buffer.from('sixteen bytes ok')],
     warnings: [],
   })
+})
+
+test.each([
+  ['old line ends', BASE.replaceAll('\n', '\r')],
+  ['UTF-16', Buffer.from(`\ufeff${BASE}`, 'utf16le')],
+])('reads a file with %s', (_, contents) => {
+  expect(read(contents)).toMatchObject({ topics: 2, partitionsPerTopic: 3, warnings: [] })
 })
 
 test('randomized payloads end with zeros', () => {
