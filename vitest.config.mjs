@@ -47,8 +47,10 @@ const THREADS_SETUP = 'dist/test/helpers/network-threads-setup.js'
 /** With AGENA_NETWORK_THREADS=2, any suite runs with network threads in all its servers. */
 const THREADS = process.env['AGENA_NETWORK_THREADS'] ? [THREADS_SETUP] : []
 
+const WARNINGS_SETUP = 'dist/test/helpers/warnings-setup.js'
+
 const shared = {
-  setupFiles: THREADS,
+  setupFiles: [...THREADS, WARNINGS_SETUP],
   root: import.meta.dirname,
   dir: 'dist/test',
   globals: false,
@@ -69,7 +71,7 @@ const unit = {
   exclude: ['interop/**', 'crash/**', 'hosts/**', 'portable/**', SLOW],
   env: LOOPBACK_ONLY,
   execArgv: CHEAP_COLLECTIONS,
-  setupFiles: [...THREADS, 'dist/test/helpers/buffer-equality.js'],
+  setupFiles: [...shared.setupFiles, 'dist/test/helpers/buffer-equality.js'],
   expect: { poll: { ...shared.expect.poll, interval: 10 } },
   maxWorkers: WAITING_WORKERS + 1,
 }
@@ -103,7 +105,7 @@ const IMITATED_TESTS = {
 
 function portableProject(name, paths, execArgv = []) {
   const env = { ...LOOPBACK_ONLY, NODE_OPTIONS: execArgv.join(' ') }
-  const setupFiles = 'dist/test/portable/check-mode.js'
+  const setupFiles = [WARNINGS_SETUP, 'dist/test/portable/check-mode.js']
   const flags = [...CHEAP_COLLECTIONS, ...execArgv]
   const settings = { env, execArgv: flags, setupFiles, maxWorkers: WAITING_WORKERS }
   return { test: { ...shared, ...settings, name, include: paths.map(patternOf) } }

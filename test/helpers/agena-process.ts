@@ -1,4 +1,5 @@
 import { fileURLToPath } from 'node:url'
+import { noteWarningsIn } from './process-warnings.ts'
 import { type ProgramEnd, RunningProgram } from './running-program.ts'
 
 export const COMMAND_LINE = fileURLToPath(new URL('../../net/cli/main.js', import.meta.url))
@@ -28,6 +29,7 @@ export class AgenaProcess extends RunningProgram {
       // With extra certificates, Node parses all built-in ones at its start.
       env: { ...process.env, NO_COLOR: '1', NODE_EXTRA_CA_CERTS: '', ...env },
     })
+    this.child.once('close', () => noteWarningsIn(this.stderr))
     // A command that ends early does not read its input.
     this.child.stdin?.on('error', () => undefined).end(input)
   }
