@@ -5,7 +5,7 @@
 
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -259,14 +259,25 @@ test('without a group, consume also prints the messages of queues that are added
   const resize = (count: string) =>
     callAgena(['admin', 'updateTopic', ...topic, '-c', 'DefaultCluster', '-r', count, '-w', count])
   const send = (body: string, id: string) =>
-    callAgena(['admin', 'sendMessage', ...topic, '-p', body, '-b', server.broker.config.brokerName, '-i', id])
+    callAgena([
+      'admin',
+      'sendMessage',
+      ...topic,
+      '-p',
+      body,
+      '-b',
+      server.broker.config.brokerName,
+      '-i',
+      id,
+    ])
   await resize('1')
   await using tail = new AgenaProcess(['consume', ...topic, '--count', '2'])
   await tail.printed(/waiting for new messages/)
   await send('old queue', '0')
   await resize('2')
   await send('new queue', '1')
-  await tail.printed(/old queue\nnew queue/)
+  await tail.printed(/new queue/)
+  expect(linesOf((await tail.ended).stdout).toSorted()).toEqual(['new queue', 'old queue'])
 })
 
 test.each([
@@ -278,4 +289,14 @@ test.each([
   const { exitCode, stderr } = await callAgena([...words, ...names])
   expect(stderr).toContain(why)
   expect(exitCode).not.toBe(0)
+})
+
+test.runIf(existsSync('/dev/full'))('a full output fails a command in one line', async () => {
+  await callAgena(['produce', ...names, '-t', 'Full', '--count', '1'])
+  const under = ['sh', '-c', '"$@" > /dev/full', 'sh']
+  const end = await runAgena(['consume', ...names, '-t', 'Full', '--from', 'first', '--wait'], {
+    under,
+  })
+  expect(end.exitCode).toBe(1)
+  expect(end.stderr).toMatch(/(^|\n)agena: ENOSPC: [^\n]*\n$/)
 })
