@@ -131,10 +131,9 @@ class Sending {
     const order = shardingKey ?? liteTopic
     const send = (link?: SendLink): Promise<SendResult> =>
       this.#producer.send(messageOf(this.#options, body), linked({ shardingKey }, link))
-    this.#tally.begin(place)
     try {
       const result = await (order === undefined ? send() : this.#waves.send(order, send))
-      this.#tally.succeed()
+      this.#tally.succeed(place)
       if (json === true) printText(`${receiptLine(result)}\n`)
     } catch (error) {
       this.#tally.fail(place, error)

@@ -14,16 +14,13 @@ interface Failure {
 /** Counts what was sent, so that the user can continue later without a gap. */
 export class SendTally {
   sentCount = 0
-  /** The last message whose send has begun. */
+  /** The last message that is stored. */
   #last: Place | undefined
   readonly #failures: Failure[] = []
 
-  begin(place: Place): void {
-    this.#last = place
-  }
-
-  succeed(): void {
+  succeed(place: Place): void {
     this.sentCount += 1
+    if (place.number > (this.#last?.number ?? 0)) this.#last = place
   }
 
   fail(place: Place, error: unknown): void {
@@ -41,9 +38,10 @@ export class SendTally {
       ({ error }) => error instanceof ClientError && error.mayBeStored,
     )
     const doubt = open.length === 0 ? '' : `; perhaps stored all the same: ${rangesOf(open)}`
-    if (this.#last === undefined || this.sentCount === 0) return doubt
-    const missing = rangesOf(this.#failures)
-    return `, all up to ${this.#last.name}${missing === '' ? '' : ` but ${missing}`}${doubt}`
+    const last = this.#last
+    if (last === undefined) return doubt
+    const missing = rangesOf(this.#failures.filter(({ place }) => place.number < last.number))
+    return `, all up to ${last.name}${missing === '' ? '' : ` but ${missing}`}${doubt}`
   }
 }
 

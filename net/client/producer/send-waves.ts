@@ -6,9 +6,8 @@
  * with that send alone, so rate limits and errors work as for a sender that waits for each message.
  */
 import { nextTurn, performance } from '../../../engine/base/real-timers.ts'
-import { LINK_BROKEN, type SendLink, WAVE_COUNT_MAX } from '../../protocol/linked-send.ts'
-import { ResponseCode } from '../../protocol/response-code.ts'
-import { isRefusal, isUnknownRequest } from '../admin/admin-calls.ts'
+import { type SendLink, WAVE_COUNT_MAX } from '../../protocol/linked-send.ts'
+import { isUnknownRequest } from '../admin/admin-calls.ts'
 import { ClientError } from '../message/client-error.ts'
 import type { SendOptions, SendResult } from '../message/message.ts'
 
@@ -119,10 +118,9 @@ export function linkIn(options: LinkedOptions): SendLink | undefined {
   return options[LINK]
 }
 
-/** Whether the message is certainly not stored, perhaps because of the other sends. */
+/** Whether a broker has rejected the message, perhaps because of the other sends. */
 function mayPassAlone(error: unknown): boolean {
-  const codes = [LINK_BROKEN, ResponseCode.SYSTEM_BUSY, ResponseCode.SERVICE_NOT_AVAILABLE]
-  return codes.some((code) => isRefusal(error, code)) || isUnknownRequest(error)
+  return error instanceof ClientError && error.responseCode !== undefined && !error.mayBeStored
 }
 
 function notSent(cause: unknown): ClientError {

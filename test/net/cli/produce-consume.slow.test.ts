@@ -200,7 +200,7 @@ test('whole files are messages; one that fails is named, with the number sent', 
   expect(stdout).toContain('\ufeffone\ntwo\n\n')
   const refused = await callAgena([...produce, whole, empty, bytes])
   expect(refused.exitCode).toBe(1)
-  expect(refused.stderr).toMatch(/^sent 1 message to Files, all up to file .*empty but 2\n/)
+  expect(refused.stderr).toMatch(/^sent 1 message to Files, all up to file .*\/a\n/)
   expect(refused.stderr).toMatch(/\nagena: file .*empty: .*\(CLIENT_MESSAGE_ILLEGAL\)\n$/)
 })
 

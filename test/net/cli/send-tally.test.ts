@@ -7,9 +7,8 @@ const line = (number: number) => ({ number, name: `line ${number}` })
 
 test('unsent messages are reported in input order, not in the order of failure', () => {
   const tally = new SendTally()
-  for (let number = 1; number <= 9; number++) tally.begin(line(number))
-  for (const failed of [8, 2, 7]) tally.fail(line(failed), new Error(String(failed)))
-  for (let count = 0; count < 6; count++) tally.succeed()
+  for (const failed of [8, 2, 7, 10]) tally.fail(line(failed), new Error(String(failed)))
+  for (const number of [1, 9, 3, 4, 5, 6]) tally.succeed(line(number))
   expect(tally.firstFailure?.place).toEqual(line(2))
   expect(tally.progress()).toBe(', all up to line 9 but 2, 7-8')
   expect(tally.sentCount).toBe(6)
@@ -18,7 +17,6 @@ test('unsent messages are reported in input order, not in the order of failure',
 test('where nothing was sent there is nothing to go on from', () => {
   const tally = new SendTally()
   expect(tally.progress()).toBe('')
-  tally.begin(line(1))
   tally.fail(line(1), new Error('no'))
   expect(tally.progress()).toBe('')
 })
