@@ -131,9 +131,9 @@ export type StoreErrorCode =
    */
   | 'STORE_READ_ONLY'
   /**
-   * The disk has too little free space, so the store rejects messages. If the message names a holder,
-   * take one of its ways out. Otherwise free space, trim, or shorten the retention. On a large
-   * shared disk, set `diskFreeBytesEnough`.
+   * The disk has too little free space, so the store rejects messages. If the message names a
+   * holder, take one of its ways out. Otherwise free space, trim, or shorten the retention. On a
+   * large shared disk, set `diskFreeBytesEnough`.
    */
   | 'STORE_SPACE_SHORT'
   /** The disk is full. Free space or inodes; writes then resume without a restart. */

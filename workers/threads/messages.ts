@@ -95,8 +95,8 @@ export type FromWorker =
       /** The segment of the request. */
       readonly startOffset: number
       readonly oldestModifiedMs: number
-      /** The store time of the record after that segment; undefined if there is none. */
-      readonly oldestEndedMs: number | undefined
+      /** @internal The store time of the record after that segment, if there is one. */
+      readonly oldestEndedMs?: number | undefined
       /** Space of the log folder with the most room, and of the queues' folder. */
       readonly space: DiskSpace
       readonly queueSpace: DiskSpace

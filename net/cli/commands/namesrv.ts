@@ -94,9 +94,8 @@ async function startNameServer(given: NameServerArguments): Promise<ServerProces
   const server = await NameServer.start(options)
   server.settings.given = await sourcesOf(given)
   if (started.kvConfigPath === undefined && started.port !== 0) {
-    stderrLogger.warn(
-      'a restart loses ordered topics and changed settings: set kvConfigPath and -c, or make HOME writable',
-    )
+    const remedy = 'set kvConfigPath and -c, or make HOME writable'
+    stderrLogger.warn(`a restart loses ordered topics and changed settings: ${remedy}`)
   }
   const folder = nameServerHome(started.port)
   if (folder !== undefined && (started.configFile ?? started.configStorePath) === undefined) {

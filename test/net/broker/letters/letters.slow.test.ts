@@ -152,7 +152,7 @@ test('an acknowledged pop finishes a letter', async () => {
   await expect.poll(() => letters.unfinished(), { timeout: 10_000 }).toEqual(['b'])
 })
 
-test('a master moves letters for a slave, although a forgotten group holds its own copy', async () => {
+test('a master moves letters for a slave while a forgotten group holds its log', async () => {
   await using running = await PopBroker.start({ store: STORE })
   const letters = new Letters(running.ask)
   await letters.add(['a'])
