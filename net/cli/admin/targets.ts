@@ -1,6 +1,8 @@
 /** The options `-b` and `-c`, with which most subcommands choose brokers. */
+
 import type { AdminClient, BrokerTarget } from '../../client/admin/index.ts'
 import type { Reach } from '../../client/admin/missing-brokers.ts'
+import { NotFoundError } from './not-found-error.ts'
 import { withoutFailures } from './reported.ts'
 import { type AdminContext, optional } from './subcommand.ts'
 import { BROKER_ADDRESS, CLUSTER } from './value-kinds.ts'
@@ -108,15 +110,17 @@ export async function comparedTables<T>(
   return tables
 }
 
-/** Calls `find` for each item, one after the other, and leaves out what is undefined. */
-export async function found<T, R>(
-  items: readonly T[],
-  find: (item: T) => Promise<R | undefined>,
+/** Calls `find` for each name, one after the other, and reports those that it does not find. */
+export async function found<R>(
+  names: readonly string[],
+  { report }: AdminContext,
+  find: (name: string) => Promise<R | undefined>,
 ): Promise<readonly R[]> {
   const results: R[] = []
-  for (const item of items) {
-    const result = await find(item)
-    if (result !== undefined) results.push(result)
+  for (const name of names) {
+    const result = await find(name)
+    if (result === undefined) report(new NotFoundError(`the broker has nothing named ${name}`))
+    else results.push(result)
   }
   return results
 }

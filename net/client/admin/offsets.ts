@@ -151,6 +151,12 @@ export class OffsetAdmin {
     const cloned = queues
       .filter((queue) => queue.topic === topic && queue.consumerOffset >= 0)
       .map((queue) => ({ ...queue, consumerOffset: committedOffsetOf(queue) }))
+    // Brokers tell the offset 0 for any name, so a mistyped source would rewind the target.
+    const hasMoved = cloned.some(({ consumerOffset }) => consumerOffset > 0)
+    if (!hasMoved && !(await this.#topics.groups(topic)).includes(sourceGroup)) {
+      const message = `group ${sourceGroup} has no offsets in ${topic}`
+      throw missing ?? new ClientError('CLIENT_OPTION_INVALID', message)
+    }
     for (const queue of cloned) {
       const broker = brokers.find(({ brokerName }) => brokerName === queue.brokerName)
       if (broker !== undefined) await this.#commit(broker, targetGroup, queue, queue.consumerOffset)

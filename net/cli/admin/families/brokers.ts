@@ -70,7 +70,7 @@ export const brokerCommands = [
     },
     someOf: TARGET_NAMES,
     ask: async (admin, { key, value, withReplicas, ...target }, context) => {
-      const which = withReplicas === undefined ? 'masters' : 'all'
+      const which = withReplicas === undefined || withReplicas === 'false' ? 'masters' : 'all'
       const all = await targetsOf(admin, target, context, 'all', which === 'all' ? 'all' : 'tables')
       const isMaster = (broker: BrokerTarget) => typeof broker === 'string' || broker.brokerId === 0
       const brokers = which === 'all' ? all : all.filter(isMaster)

@@ -1,4 +1,5 @@
 import { format, shown } from '../java-format.ts'
+import { NotFoundError } from '../not-found-error.ts'
 import { withoutFailures } from '../reported.ts'
 import { required, subcommand } from '../subcommand.ts'
 import { BROKER, TEXT } from '../value-kinds.ts'
@@ -68,7 +69,10 @@ export const nameServerCommands = [
       withoutFailures(await admin.nameServers.list(), context, async (nameServer) => {
         return {
           nameServer,
-          topicCount: await admin.nameServers.wipeWritePermission(nameServer, broker),
+          topicCount: checked(
+            await admin.nameServers.wipeWritePermission(nameServer, broker),
+            broker,
+          ),
         }
       }),
     text: (changed, { broker }) =>
@@ -85,7 +89,10 @@ export const nameServerCommands = [
       withoutFailures(await admin.nameServers.list(), context, async (nameServer) => {
         return {
           nameServer,
-          topicCount: await admin.nameServers.addWritePermission(nameServer, broker),
+          topicCount: checked(
+            await admin.nameServers.addWritePermission(nameServer, broker),
+            broker,
+          ),
         }
       }),
     text: (changed, { broker }) =>
@@ -95,6 +102,12 @@ export const nameServerCommands = [
       }),
   }),
 ]
+
+/** Every registered broker has topics. */
+function checked(topicCount: number, broker: string): number {
+  if (topicCount > 0) return topicCount
+  throw new NotFoundError(`a name server has no broker ${broker}: see agena admin clusterList`)
+}
 
 /** The settings of one server, as `mqadmin` prints them. */
 export function settingLines(server: {

@@ -104,10 +104,10 @@ export const permissionCommands = [
       to: required('t', 'toBroker', 'broker to copy to', BROKER_ADDRESS),
       subjects: optional('s', 'subjects', 'only these users', NAMES),
     },
-    ask: async (admin, { from, subjects, to }) => {
+    ask: async (admin, { from, subjects, to }, context) => {
       const acls = await (subjects === undefined
         ? admin.access.acls(from)
-        : found(subjects, (subject) => admin.access.acl(from, subject)))
+        : found(subjects, context, (subject) => admin.access.acl(from, subject)))
       for (const acl of acls) {
         const isKnown = (await admin.access.acl(to, acl.subject ?? '')) !== undefined
         if (isKnown) await admin.access.updateAcl(to, acl)

@@ -1,6 +1,7 @@
 import type { AdminClient, BrokerTarget, TopicSettings } from '../../../client/admin/index.ts'
 import { NAMESPACE_ORDER_TOPIC_CONFIG as namespace } from '../../../protocol/kv-config.ts'
 import { namedIn, type SettingsChange, updateEach } from '../kept-settings.ts'
+import { NotFoundError } from '../not-found-error.ts'
 import { topicsInFile } from '../settings-files.ts'
 import { type AdminContext, optional, required, subcommand } from '../subcommand.ts'
 import {
@@ -233,9 +234,10 @@ async function changePermission(
     if (config.perm !== perm) await admin.topics.save(broker, settings)
     changes.push({ broker: addressOf(broker), before: config.perm, settings })
   })
+  if (changes.length > 0 || context.hasFailed()) return changes
   // Says so when no broker has the topic.
-  if (changes.length === 0) await admin.topics.route(topic)
-  return changes
+  await admin.topics.route(topic)
+  throw new NotFoundError(`other brokers have the topic ${topic}: see agena admin topicRoute`)
 }
 
 function orderConfOf(admin: AdminClient, topic: string): Promise<string | undefined> {

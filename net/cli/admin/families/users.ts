@@ -91,10 +91,10 @@ export const userCommands = [
       to: required('t', 'toBroker', 'broker to copy to', BROKER_ADDRESS),
       usernames: optional('u', 'usernames', 'only these users', NAMES),
     },
-    ask: async (admin, { from, to, usernames }) => {
+    ask: async (admin, { from, to, usernames }, context) => {
       const users = await (usernames === undefined
         ? admin.access.users(from)
-        : found(usernames, (username) => admin.access.user(from, username)))
+        : found(usernames, context, (username) => admin.access.user(from, username)))
       for (const user of users) {
         const isKnown = (await admin.access.user(to, user.username ?? '')) !== undefined
         if (isKnown) await admin.access.updateUser(to, user)

@@ -229,3 +229,16 @@ test('help is shown for each way to ask for it', async () => {
   expect(await run('help clusterList')).toContain('agena admin clusterList [-m]')
   expect(await run('clusterlist -h')).toContain('agena admin clusterList [-m]')
 })
+
+test.each([
+  'wipeWritePerm -b mistyped',
+  'addWritePerm -b mistyped',
+  'cloneGroupOffset -s mistyped -d others -t Orders',
+  'copyUser -f BROKER -t BROKER -u mistyped',
+])('%s does not succeed', async (line) => {
+  await run(line.replaceAll('BROKER', server.brokerAddress)).catch((error: Error) => {
+    complaints += error.message
+    process.exitCode = 1
+  })
+  expect([process.exitCode, complaints]).toEqual([1, expect.stringContaining('mistyped')])
+})
