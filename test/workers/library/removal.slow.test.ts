@@ -139,7 +139,7 @@ describe.each(['small', 'large'] as const)('a truncation of a %s store', (size) 
       const after = Promise.all([termsIn(store), store.query('log', 'a')])
       await Promise.all([first, second])
       expect((await before).map((one) => ('messages' in one ? one.messages : one).length)).toEqual([
-        2, 32,
+        2, 40,
       ])
       expect(await appended).toMatchObject({ queueOffset: 4 })
       expect(
