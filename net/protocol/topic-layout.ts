@@ -96,5 +96,9 @@ export type Departures = ShapeOf<typeof Departures>
 export const GetGroupHomesRequestHeader = { topic: required('string') } as const
 
 /** The brokers of a topic, also those that are down, by name. None for an unknown topic. */
-export const GroupHomes = object({ brokers: list(object({ name: text, writeQueueCount: int32 })) })
+export const GroupHomes = object({
+  brokers: list(object({ name: text, writeQueueCount: int32 })),
+  /** Set if nobody could subscribe to a lite topic under this topic. */
+  lacksLiteTopics: optional(boolean),
+})
 export type GroupHomes = ShapeOf<typeof GroupHomes>

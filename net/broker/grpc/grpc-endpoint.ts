@@ -23,6 +23,7 @@ import { createResponse, type RemotingCommand } from '../../remoting/remoting-co
 import type { Capability } from '../base/capability.ts'
 import type { Route } from '../base/routes.ts'
 import type { Table } from '../base/table.ts'
+import { isLiteTopic } from '../topics/topic-attributes.ts'
 import type { Gateway } from './gateway.ts'
 import type { GatewayParts } from './gateway-parts.ts'
 import { GrpcCluster } from './grpc-cluster.ts'
@@ -197,7 +198,9 @@ export class GrpcEndpoint implements Capability {
       return createResponse(request, ResponseCode.SERVICE_NOT_AVAILABLE, { remark })
     }
     const brokers = layout.isNew ? [] : [...layout.allBrokers]
-    const body = encodeBody(GroupHomes, { brokers })
+    const own = this.#parts.topics.find(topic)
+    const isParent = this.#parts.config.enableLmq && own !== undefined && isLiteTopic(own.config)
+    const body = encodeBody(GroupHomes, { brokers, lacksLiteTopics: isParent ? undefined : true })
     return createResponse(request, ResponseCode.SUCCESS, { body })
   }
 

@@ -27,6 +27,8 @@ export interface QueuePicker {
   readonly homes?: HomeKind | undefined
   /** Whether it picks only for the first attempt of an unordered send. @default false */
   readonly isMovable?: boolean
+  /** Whether the topic has to be a parent of lite topics. @default false */
+  readonly needsParent?: boolean
 }
 
 /** Commands give a stored message its {@link resendChoice} with this key. */
@@ -113,7 +115,10 @@ export function choiceOf(
 ): QueueChoice | undefined {
   const { liteTopic } = message
   if (queue === undefined && selector === undefined && shardingKey === undefined) {
-    return liteTopic === undefined ? (message as ResentMessage)[CHOICE] : homeChoice(liteTopic)
+    if (liteTopic === undefined) return (message as ResentMessage)[CHOICE]
+    // A received message only tells where it has come from.
+    const needsParent = !('offsetMessageId' in message || CHOICE in message)
+    return homeChoice(liteTopic, { needsParent })
   }
   if (liteTopic !== undefined) throw invalidChoice('a lite topic chooses its own queue')
   if ([queue, selector, shardingKey].filter((given) => given !== undefined).length > 1) {
@@ -132,13 +137,14 @@ export function choiceOf(
 }
 
 /** Chooses the home of a message group or lite topic. */
-function homeChoice(group: string, isMovable = false): QueuePicker {
+function homeChoice(group: string, { isMovable = false, needsParent = false } = {}): QueuePicker {
   const pick = (queues: readonly MessageQueue[]): MessageQueue => {
     const { broker, queueId } = homeOf(brokersOf(queues), javaHash(group))!
     return { topic: queues[0]!.topic, brokerName: broker.name, queueId }
   }
   pick.homes = 'groups' as const
   pick.isMovable = isMovable
+  pick.needsParent = needsParent
   return pick
 }
 
@@ -150,7 +156,7 @@ export function resendChoice({ properties }: ReceivedMessage): QueuePicker | und
   const liteTopic = properties.get(PropertyName.LITE_TOPIC)
   if (liteTopic !== undefined) return homeChoice(liteTopic)
   const group = properties.get(PropertyName.SHARDING_KEY)
-  return group === undefined ? undefined : homeChoice(group, true)
+  return group === undefined ? undefined : homeChoice(group, { isMovable: true })
 }
 
 /** A stored message as one that goes to the same lite topic or message group again. */

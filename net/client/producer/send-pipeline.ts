@@ -34,6 +34,7 @@ import { compressBody, needsCompression } from '../message/compress.ts'
 import type { SendResult } from '../message/message.ts'
 import type { MessageQueue } from '../message/message-queue.ts'
 import { BodyCopies } from './body-copies.ts'
+import { illegalMessage } from './illegal-message.ts'
 import type { OutgoingMessage } from './outgoing-message.ts'
 import type { Outcome } from './producer-call.ts'
 import { isLost, type QueuePicker, RoundRobin } from './queue-choice.ts'
@@ -294,7 +295,9 @@ export class SendPipeline implements SendOwner {
     const kind = homesOf(send)
     const isBehind =
       send.plan.choice !== undefined && this.#holds.size > 0 && this.#holds.has(`${topic}#`)
-    if (!isBehind && (kind === undefined || this.#homes.areKnown(topic, kind, routed))) {
+    const isKnown =
+      kind === undefined || (this.#homes.areKnown(topic, kind, routed) && !this.#lacksParent(send))
+    if (!isBehind && isKnown) {
       return this.#choose(send, this.#queuesFor(send, routed), leftMs)
     }
     this.#hold(`${topic}#`, send, {
@@ -303,6 +306,11 @@ export class SendPipeline implements SendOwner {
       proceed: (next) =>
         this.#choose(next, this.#knownQueues(next) ?? this.#queuesFor(next, routed)),
     })
+  }
+
+  #lacksParent({ message, plan: { choice } }: Send): boolean {
+    const needsParent = typeof choice === 'function' && choice.needsParent === true
+    return needsParent && this.#homes.lacksLiteTopics(message.topic)
   }
 
   #routedQueues(topic: string): readonly MessageQueue[] | undefined {
@@ -378,6 +386,10 @@ export class SendPipeline implements SendOwner {
     const { choice } = send.plan
     if (choice === undefined) return send.tryAny(queues, this.#roundRobinOf(queues), leftMs)
     if (typeof choice === 'object') return this.#connect(send, choice)
+    if (this.#lacksParent(send)) {
+      const needs = 'the attribute message.type=LITE, and brokers with enableLmq=true'
+      return send.reject(illegalMessage(`lite topics under ${send.message.topic} need ${needs}`))
+    }
     let queue: MessageQueue
     try {
       queue = choice(queues)

@@ -40,6 +40,7 @@ const ASKED_COUNT = 3
 interface Known {
   /** Undefined if no broker has told any. The route counts then. */
   queues?: readonly MessageQueue[] | undefined
+  lacksLiteTopics?: boolean | undefined
   /** By `performance.now()`. Undefined until the first request has ended. */
   validUntilMs?: number
   /** The queues for keys, and what they were made of. */
@@ -68,6 +69,11 @@ export class TopicHomes {
     const overdueMs = performance.now() - known.validUntilMs - spareMs
     if (overdueMs > 0) void this.renew(topic)
     return overdueMs < VALID_MS + spareMs
+  }
+
+  /** Whether a broker has said that the topic is no parent of lite topics. */
+  lacksLiteTopics(topic: string): boolean {
+    return this.#known.get(topic)?.lacksLiteTopics === true
   }
 
   /** As far as they are known. The list stays until they change. */
@@ -107,11 +113,14 @@ export class TopicHomes {
     const asked = [...masters.slice(first), ...masters.slice(0, first)].slice(0, ASKED_COUNT)
     let validMs = VALID_MS
     try {
-      const queues = await Promise.any(asked.map(({ address }) => this.#ask(address, topic)))
+      const told = await Promise.any(asked.map(({ address }) => this.#ask(address, topic)))
+      const queues = told.brokers.flatMap((one) => queuesOf(topic, one.name, one.writeQueueCount))
+      known.lacksLiteTopics = told.lacksLiteTopics
       if (queues.length === 0) known.queues = undefined
       else if (JSON.stringify(queues) !== JSON.stringify(known.queues)) known.queues = queues
     } catch (error) {
       const { errors } = error as AggregateError
+      known.lacksLiteTopics = undefined
       if (errors.length > 0 && errors.every(isUnsupported)) {
         known.queues = undefined
         validMs = UNTOLD_MS
@@ -121,15 +130,14 @@ export class TopicHomes {
     known.validUntilMs = performance.now() + validMs
   }
 
-  async #ask(address: string, topic: string): Promise<MessageQueue[]> {
+  async #ask(address: string, topic: string): Promise<GroupHomes> {
     const extFields = encodeHeaderFields(GetGroupHomesRequestHeader, { topic })
     const request = createRequest(RequestCode.GET_GROUP_HOMES, { extFields })
     const peer = `broker ${address}`
     // Without a heartbeat, or a close would wait for brokers that have got no message.
     const response = await this.#instance.askServer(peer, address, request, TIMEOUT_MS)
     if (response.code !== ResponseCode.SUCCESS) throw refusal(response, peer)
-    const { brokers } = decodeBody(GroupHomes, response.body)
-    return brokers.flatMap(({ name, writeQueueCount }) => queuesOf(topic, name, writeQueueCount))
+    return decodeBody(GroupHomes, response.body)
   }
 }
 

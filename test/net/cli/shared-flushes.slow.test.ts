@@ -99,3 +99,12 @@ test('produce keeps the order under a rate limit', async () => {
   expect(sent).toMatchObject({ exitCode: 0 })
   expect(await bodiesIn(topic)).toEqual(LINES)
 })
+
+test('produce --lite-topic fails until its topic is a parent', async () => {
+  const topic = await newTopic('+message.type=NORMAL')
+  for (const name of [topic, 'Mistyped']) {
+    const { exitCode, stderr } = await agena(`produce -t ${name} --lite-topic ann`, LINES)
+    expect([exitCode, stderr]).toEqual([1, expect.stringContaining('message.type=LITE')])
+  }
+  expect(await bodiesIn(topic)).toEqual([])
+})

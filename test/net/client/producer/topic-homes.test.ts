@@ -14,7 +14,7 @@ import { ProducerPlace } from './producer-place.ts'
 
 const place = new ProducerPlace(['a', 'b'], { logger: silentLogger })
 const homesOnA = (writeQueueCount: number) =>
-  encodeBody(GroupHomes, { brokers: [{ name: 'a', writeQueueCount }] })
+  encodeBody(GroupHomes, { lacksLiteTopics: undefined, brokers: [{ name: 'a', writeQueueCount }] })
 
 test('only the first send waits for slow brokers', async () => {
   let tookMs = 250
