@@ -129,6 +129,12 @@ export class LiteSubscription {
     const start = from === undefined ? undefined : offsetOptionOf(from)
     await this.#change(async () => {
       const added = names.filter((name) => !this.#names.has(name))
+      // Another member may have taken them, with a notice that has not arrived.
+      const isExclusive = this.#hasOffered.values().some(Boolean)
+      const held = isExclusive ? names.filter((name) => this.#names.has(name)) : []
+      if (held.length > 0) {
+        await this.#tellAll({ action: 'PARTIAL_ADD', names: held, version: this.#sharedVersion() })
+      }
       if (added.length === 0) return
       if (start !== undefined && this.#brokerNames.size === 0) {
         throw new ClientError('CLIENT_TOPIC_NOT_FOUND', `no broker has the topic ${this.topic}`)

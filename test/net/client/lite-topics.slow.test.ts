@@ -1,10 +1,11 @@
 /** Goal: the client, the commands and the console handle the lite topics of several brokers. */
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import {
   PushConsumer,
   SimpleConsumer,
   type SimpleConsumerOptions,
 } from '../../../net/client/index.ts'
+import { LiteSubscription } from '../../../net/client/pop/lite-subscription.ts'
 import type { LiteTopics } from '../../../net/console/topic-answers.ts'
 import { RequestCode } from '../../../net/protocol/request-code.ts'
 import { AgenaProcess } from '../../helpers/agena-process.ts'
@@ -39,6 +40,17 @@ afterAll(async () => {
 })
 
 testLiteClients(() => place)
+
+test('a member takes a name back, although it has not heard of its eviction', OPTIONS, async () => {
+  await using chats = await openChats(place, ',+lite.sub.model=Exclusive')
+  using notices = vi.spyOn(LiteSubscription.prototype, 'evict').mockReturnValue(false)
+  await using first = await SimpleConsumer.start({ ...chats.options, liteTopics: ['ann'] })
+  await using _second = await SimpleConsumer.start({ ...chats.options, liteTopics: ['ann'] })
+  await vi.waitUntil(() => notices.mock.calls.length > 0, SOON)
+  await first.subscribeLite('ann')
+  await chats.send('ann:0')
+  expect(await consume(first, 1)).toEqual(['ann:0'])
+})
 
 test.each([
   { kind: 'slow', count: 4, limits: {} },
