@@ -91,6 +91,10 @@ async function queryMessage(
       'no key is indexed: messageIndexEnable is false',
     )
   }
+  if (beforeOffset !== undefined && header.lastKey) {
+    const remark = "only RocketMQ's RocksDB index continues at a key: omit it, and the limit too"
+    throw new BrokerError(ResponseCode.INVALID_PARAMETER, remark)
+  }
   const isTag = header.indexType === INDEX_TYPE_TAG
   const countMax = header._UNIQUE_KEY_QUERY ? UNIQUE_KEY_COUNT_MAX : header.maxNum
   // An index from before it was turned off would give a part of the matches, and not say so.

@@ -1,7 +1,9 @@
 /** Finds messages by id and key. RocketMQ: `MQAdminImpl`. */
 
 import { describeError } from '../../../engine/base/errors.ts'
+import { performance } from '../../../engine/base/real-timers.ts'
 import { MIB } from '../../../engine/base/units.ts'
+import { within } from '../../../engine/base/within.ts'
 import { parseOffsetMessageId } from '../../../engine/format/message-id.ts'
 import { saturateInt64 } from '../../protocol/field-value.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
@@ -18,7 +20,9 @@ import { requestFields } from '../instance/request-content.ts'
 import type { BrokerAddress } from '../instance/route-cache.ts'
 import { ClientError } from '../message/client-error.ts'
 import { decodeRecords } from '../message/pulled-messages.ts'
+import { AdminCalls } from './admin-calls.ts'
 import { byStoreOrder, type KeyPage, searchPages } from './key-pages.ts'
+import { missingBrokers } from './missing-brokers.ts'
 import { type StoredMessage, withRecordFields } from './stored-message.ts'
 
 /** Options of `producer.queryMessages`. */
@@ -30,7 +34,7 @@ export interface QueryOptions {
   readonly fromMs?: number | undefined
   /** Latest store time, in milliseconds since 1970. @default no limit */
   readonly toMs?: number | undefined
-  /** Called when the result may lack messages: a broker did not respond, or one of RocketMQ has
+  /** Called when the result may lack messages: a broker is down, or one of RocketMQ has
    *  stored more than 64 with the key within one second. @default logs a warning */
   readonly onIncomplete?: ((why: string) => void) | undefined
 }
@@ -58,6 +62,8 @@ const FULL_PAGE_BYTES = 8 * MIB
 const INDEX_TYPE_TAG = 'T'
 /** Brokers read index files from the disk, which may take long (Java: 15 s). */
 const QUERY_TIMEOUT_MS = 15_000
+/** The queries of this time share a request for the missing brokers, and wait no longer for it. */
+const ABSENCE_MS = 500
 
 /** A look-up in the index files of a topic's brokers. */
 interface Query {
@@ -76,6 +82,7 @@ interface Limits {
 
 export class MessageQuery {
   readonly #instance: ClientInstance
+  #absence: { key: string; untilMs: number; missing: Promise<ClientError | undefined> } | undefined
 
   constructor(instance: ClientInstance) {
     this.#instance = instance
@@ -161,6 +168,7 @@ export class MessageQuery {
     // No stored key is a number or has an unpaired surrogate, so nothing would be found.
     if (!isText(query.key)) throw invalidOption('key', query.key, 'well-formed text')
     const brokers = onePerName(await this.#brokersOf(query.options.place ?? query.topic))
+    const absence = this.#absenceBeside(query.options.place ?? query.topic)
     const answers = await Promise.allSettled(
       brokers.map((broker) => this.#search(broker, query, limits)),
     )
@@ -170,7 +178,27 @@ export class MessageQuery {
       this.#incomplete(query, describeError(reason))
     }
     const found = answers.flatMap((answer) => (answer.status === 'fulfilled' ? answer.value : []))
+    const missing = query.isUniqueId && found.length > 0 ? undefined : await absence
+    if (missing !== undefined) this.#incomplete(query, missing.message)
     return found.sort(byStoreOrder)
+  }
+
+  /** A route lacks the brokers that are down. Never rejects. */
+  #absenceBeside(topic: string): Promise<ClientError | undefined> {
+    const { config, routes } = this.#instance
+    const clusters = routes.clustersOf(topic)
+    const key = String(clusters)
+    if (this.#absence?.key !== key || performance.now() > this.#absence.untilMs) {
+      const asked = missingBrokers(new AdminCalls(this.#instance), 'any', clusters).catch(
+        (error) => {
+          config.logger.info(`no list of the missing brokers: ${describeError(error)}`)
+          return undefined
+        },
+      )
+      const untilMs = performance.now() + ABSENCE_MS
+      this.#absence = { key, untilMs, missing: within(ABSENCE_MS, asked) }
+    }
+    return this.#absence.missing
   }
 
   #search(broker: BrokerAddress, query: Query, limits: Limits): Promise<readonly StoredMessage[]> {

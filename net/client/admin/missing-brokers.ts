@@ -11,11 +11,12 @@ import type { AdminCalls } from './admin-calls.ts'
 /**
  * Who has to get a request:
  *
+ *     any       one broker of each name
  *     tables    each master, but one shard of a command is enough: the others copy it, as slaves do
  *     masters   each master
  *     all       each master and slave
  */
-export type Reach = 'tables' | 'masters' | 'all'
+export type Reach = 'any' | 'tables' | 'masters' | 'all'
 
 /**
  * Call it before the request: a broker that registers in between has missed that.
@@ -35,6 +36,7 @@ export async function missingBrokers(
     if (cluster !== undefined && clusters?.includes(cluster) === false) return []
     if (reach === 'tables' && expected?.hasRunningShard === true) return []
     if (brokerAddrs === undefined) return name
+    if (reach === 'any') return []
     if (!brokerAddrs.has(MASTER_ID)) return `the master of ${name}`
     return reach === 'all' && expected !== undefined ? `a slave of ${name}` : []
   })

@@ -170,6 +170,11 @@ export class RouteCache {
     return data?.brokerDatas.flatMap(({ brokerName }) => this.#addressesOf(brokerName)) ?? []
   }
 
+  /** @internal */
+  clustersOf(topic: string): readonly string[] {
+    return [...new Set(this.#entries.get(topic)?.data.brokerDatas.map(({ cluster }) => cluster))]
+  }
+
   /** The topics whose route has the broker. */
   topicsOf(brokerName: string): readonly string[] {
     return this.topics.filter((topic) => hasBroker(this.#entries.get(topic)!.data, brokerName))

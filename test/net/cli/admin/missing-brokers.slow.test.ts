@@ -111,6 +111,11 @@ test.for([...CHANGES, ...JAVA_CHANGES])('%s names the master that is down', asyn
   expect(exitCode).toBe(1)
 })
 
+test('a query says that it may miss the messages of that broker', async () => {
+  const { stderr } = await admin('queryMsgByKey -t Ordered -k any')
+  expect(stderr).toContain('may miss messages: not registered, so not reached: down.')
+})
+
 test.for([
   'dlq resend G --all',
   'timer list',
