@@ -30,6 +30,7 @@ import { type LogQueue, type QueueOptions, type Scanner, writableQueue } from '.
 import { type KeyedMessage, type LazyRecord, type LogRecord, withOwnBodies } from './log-record.ts'
 import type { LogRange, QueueRange, StreamRange } from './log-source.ts'
 import { type LogStream, StreamHandle, type StreamOptions, type StreamOwner } from './log-stream.ts'
+import { checkNoOptions } from './misspelt-fields.ts'
 import { type LogStoreOptions, markAsLibraryStore, openEngine } from './open-engine.ts'
 import { PendingReads, readOrExplain } from './pending-reads.ts'
 import { checkPositionName, loadPositions } from './positions.ts'
@@ -134,6 +135,7 @@ export class LogStore extends BackgroundLifecycle {
   append(message: AnyKeys<LogInput>): Promise<AppendResult> {
     try {
       this.#assertOpen()
+      checkNoOptions(arguments[1])
       return this.#appender.append(message)
     } catch (error) {
       assert(isError(error), 'only errors are thrown')
@@ -148,6 +150,7 @@ export class LogStore extends BackgroundLifecycle {
    */
   async appendBatch(messages: Iterable<AnyKeys<LogInput>>): Promise<AppendResult[]> {
     this.#assertOpen()
+    checkNoOptions(arguments[1])
     return this.#appender.appendBatch(listOf('messages', messages))
   }
 

@@ -114,3 +114,12 @@ function meaningOf(name: string): string | undefined {
   }
   return meanings.get(name)
 }
+
+/**
+ * A queue's `append` takes fields and conditions there, but the store's takes none.
+ * @throws {StoreError} `STORE_MESSAGE_ILLEGAL`
+ */
+export function checkNoOptions(second: unknown): void {
+  if (typeof second !== 'object' || second === null) return
+  throw illegal('there is no second argument: fields and conditions belong into the message')
+}

@@ -3,6 +3,7 @@
  * would change the delivery is an error, and the others get a warning.
  */
 
+import { closestName } from '../../../engine/base/closest-name.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { invalidOption } from '../instance/option-merge.ts'
 import { ClientError } from '../message/client-error.ts'
@@ -101,16 +102,27 @@ const SEND_NAMES: ReadonlySet<string> = new Set(Object.keys(SEND_FIELDS))
 /** Fields that choose the time or the queue, also as RocketMQ's other clients call them. */
 const DELIVERY_FIELDS = [
   'delay(time)?(ms|sec|seconds|level)?',
-  'deliver(at|timems|ytimestamp)',
-  'shardingkey|messagegroup|litetopic|priority',
+  'delivery?(at|time|timems|timestamp)',
+  '(shard|sharding|ordering|partition)key|messagegroup|litetopic|priority',
 ]
+/** A near miss of these is no field of the application. */
+const NEAR = ['delayMs', 'delayLevel', 'deliverAt', 'shardingKey', 'liteTopic', 'priority']
+/** The same for the options of clients. */
+const DELIVERY_OPTIONS = ['consumeMode', 'consumeFrom', 'messageModel', 'namespace', 'autoCommit']
 const DELIVERY_FIELD = new RegExp(`^(${DELIVERY_FIELDS.join('|')})$`, 'i')
 /** Bounds the memory and the log for objects with ever new names. */
 const NAMES_MAX = 1_000
 
-/** Warns of options that no client has. */
+/**
+ * Warns of options that no client has.
+ * @throws {ClientError} `CLIENT_OPTION_INVALID` for a misspelt one that changes the delivery
+ */
 export function warnUnknownOptions<O extends object>(options: Listed<O>, logger: Logger): void {
   for (const name of unknownIn(options, CLIENT_FIELDS)) {
+    const meant = closestName(name, DELIVERY_OPTIONS)
+    if (meant !== undefined && !(meant in options)) {
+      throw new ClientError('CLIENT_OPTION_INVALID', `no option ${name}: did you mean ${meant}?`)
+    }
     logger.warn(`unknown option ${name}: it has no effect`)
   }
 }
@@ -170,7 +182,7 @@ export class SentFieldCheck {
 }
 
 function changesDelivery(name: string): boolean {
-  return DELIVERY_FIELD.test(name.replaceAll('_', ''))
+  return DELIVERY_FIELD.test(name.replaceAll('_', '')) || closestName(name, NEAR) !== undefined
 }
 
 /** Whether a field has a value that `other`, where it may belong, lacks. */

@@ -176,6 +176,16 @@ test('rejects the fields by which a broker changes the delivery', async () => {
   expect(store.range('T').maxOffset).toBe(1)
 })
 
+test("rejects a condition beside the message, as a queue's append takes it", async () => {
+  using folder = temporaryFolder('typed')
+  await using store = await openStore(folder.path, OPTIONS)
+  const [message, illegal] = [{ topic: 'T', body: '1' }, { code: 'STORE_MESSAGE_ILLEGAL' }]
+  const call = (name: 'append' | 'appendBatch', given: object) =>
+    Reflect.apply(store[name].bind(store), store, [given, { expectedOffset: 99 }])
+  await expect(call('append', message)).rejects.toMatchObject(illegal)
+  await expect(call('appendBatch', [message])).rejects.toMatchObject(illegal)
+})
+
 test('holders names the queue that keeps the log, until it is trimmed', async () => {
   using folder = temporaryFolder('typed')
   await using store = await openStore(folder.path, OPTIONS)

@@ -195,6 +195,16 @@ test('unknown fields are logged by name, once', async () => {
   ])
 })
 
+test.each(['dealyMs', 'deliveryAt', 'priorty', 'shardKey'])('%s is an error', async (name) => {
+  const producer = await place.start({})
+  const sent = producer.send({ topic: 'T', body: 'x', [name]: 1 })
+  await expect(sent).rejects.toThrow(`its field ${name} would be ignored`)
+})
+
+test('a misspelt option that changes the delivery is an error', async () => {
+  await expect(place.start({ nameSpace: 'a' } as never)).rejects.toThrow('did you mean namespace?')
+})
+
 test('a received message can be sent again with its own properties', async () => {
   await using running = await RunningStandalone.start()
   const options = { nameServers: [running.server.nameServerAddress], group: 'relay' }
