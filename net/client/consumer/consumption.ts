@@ -12,8 +12,9 @@ import { Fifo } from '../instance/fifo.ts'
 import { WorkInProgress } from '../instance/work-in-progress.ts'
 import { ClientError } from '../message/client-error.ts'
 import { type MessageQueue, queueKey } from '../message/message-queue.ts'
-import type { PulledMessage } from '../message/pulled-messages.ts'
+import { type PulledMessage, withTries } from '../message/pulled-messages.ts'
 import { hasTime, nextSlice } from '../message/time-slice.ts'
+import type { BroadcastRetries } from './broadcast-retries.ts'
 import { type ConsumeSource, Dispatcher, type Inbox, type MessageTarget } from './dispatcher.ts'
 import type { ListenerCall, ListenerCalls } from './listener-calls.ts'
 import { isDone, type ListenerOutcome } from './listener-outcome.ts'
@@ -28,6 +29,8 @@ import { delayMsOf } from './retry-delays.ts'
 
 /** Options of a {@link Consumption}. */
 export interface ConsumptionOptions {
+  /** For a broadcasting consumer. */
+  readonly retries?: Pick<BroadcastRetries, 'noteFailure'> | undefined
   readonly config: PushConsumerConfig
   readonly calls: ListenerCalls
   readonly pauses: QueuePauses
@@ -313,10 +316,19 @@ export class Consumption implements MessageTarget {
         failures.push({ pulled, delayLevel, dueMs })
       } else {
         const pauseMs = chosenMs || Math.min(config.suspendMs * 2 ** reconsumeTimes, SUSPEND_MS_MAX)
-        setTimeout(() => this.add(source, [withOneMoreTry(pulled)]), pauseMs).unref()
+        this.#retryHere(source, withOneMoreTry(pulled), pauseMs)
       }
     }
     if (failures.length > 0) void this.#returnInTurn(source, () => this.#handBack(source, failures))
+  }
+
+  #retryHere(source: ConsumeSource, again: PulledMessage, pauseMs: number): void {
+    this.#options.retries?.noteFailure(source, again)
+    source.processQueue.countPaused(1)
+    setTimeout(() => {
+      source.processQueue.countPaused(-1)
+      this.add(source, [again])
+    }, pauseMs).unref()
   }
 
   async #handBack(source: ConsumeSource, failures: readonly Failure[]): Promise<void> {
@@ -398,7 +410,5 @@ export class Consumption implements MessageTarget {
 
 /** A copy of a message whose `reconsumeTimes` is higher by one. */
 function withOneMoreTry(pulled: PulledMessage): PulledMessage {
-  const { compressionFlags, failure, memoryBytes, message, queueOffset } = pulled
-  const again = { ...message, reconsumeTimes: message.reconsumeTimes + 1 }
-  return { compressionFlags, failure, memoryBytes, message: again, queueOffset }
+  return withTries(pulled, pulled.message.reconsumeTimes + 1)
 }

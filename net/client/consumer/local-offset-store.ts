@@ -1,6 +1,6 @@
 import { readFile, stat } from 'node:fs/promises'
 import { homedir } from 'node:os'
-import { join, resolve } from 'node:path'
+import { dirname, join, resolve } from 'node:path'
 import { describeError, systemErrorCode } from '../../../engine/base/errors.ts'
 import { replaceFile } from '../../../engine/base/replace-file.ts'
 import { encodeBody } from '../../protocol/json-shape.ts'
@@ -8,6 +8,7 @@ import { OffsetTable } from '../../protocol/offset-table.ts'
 import type { ClientLog } from '../instance/client-log.ts'
 import { ClientError } from '../message/client-error.ts'
 import { type MessageQueue, queueKey } from '../message/message-queue.ts'
+import { BroadcastRetries } from './broadcast-retries.ts'
 import type { OffsetStore, QueueOffset } from './offset-store.ts'
 
 /** Folder of an offset file, and the names of the folders below it. */
@@ -31,6 +32,8 @@ export function defaultOffsetFolder(): string {
  * one as `.bak`. RocketMQ: `LocalFileOffsetStore`.
  */
 export class LocalOffsetStore implements OffsetStore {
+  /** @internal */
+  readonly retries: BroadcastRetries
   readonly #path: string
   readonly #log: ClientLog
   /** Offsets in the file, also of queues that are not assigned at the moment. */
@@ -43,6 +46,7 @@ export class LocalOffsetStore implements OffsetStore {
 
   constructor(place: LocalOffsetPlace, log: ClientLog) {
     this.#path = join(place.folder, place.clientId, place.group, FILE_NAME)
+    this.retries = new BroadcastRetries(join(dirname(this.#path), 'retries.json'), log)
     this.#log = log
   }
 
@@ -57,6 +61,8 @@ export class LocalOffsetStore implements OffsetStore {
       throw new ClientError('CLIENT_OFFSET_FILE_UNWRITABLE', message)
     }
     const { offsets, savedMs } = await this.#readEither()
+    // Whoever has removed the offsets wants the messages again.
+    if (offsets.length > 0) await this.retries.load()
     this.#savedMs = new Map(offsets.map(({ queue }) => [queue.topic, savedMs]))
     this.#stored = new Map(offsets.map((entry) => [queueKey(entry.queue), entry]))
   }
@@ -108,13 +114,14 @@ export class LocalOffsetStore implements OffsetStore {
     const changed = [...this.#progress].filter(
       ([key, { offset }]) => this.#stored.get(key)?.offset !== offset,
     )
-    if (changed.length === 0) return
     const merged = new Map([...this.#stored, ...changed])
     const offsetTable = [...merged.values()].map(({ queue, offset }): [MessageQueue, number] => [
       queue,
       offset,
     ])
     try {
+      await this.retries.save()
+      if (changed.length === 0) return
       await replaceFile(this.#path, encodeBody(OffsetTable, { offsetTable }))
       this.#stored = merged
     } catch (error) {

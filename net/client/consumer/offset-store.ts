@@ -1,4 +1,5 @@
 import type { MessageQueue } from '../message/message-queue.ts'
+import type { BroadcastRetries } from './broadcast-retries.ts'
 
 /** All messages of `queue` before `offset` are consumed. */
 export interface QueueOffset {
@@ -10,6 +11,8 @@ export interface QueueOffset {
 export interface OffsetStore {
   /** The offsets in memory. */
   readonly known: readonly QueueOffset[]
+  /** @internal Of a broadcasting consumer. */
+  readonly retries?: BroadcastRetries
   /** Reads the offset file, if any. @throws {ClientError} `CLIENT_OFFSET_FILE_UNREADABLE` */
   load(): Promise<void>
   /** The offset of `queue` in memory. */

@@ -34,6 +34,8 @@ export function memoryOf(messages: readonly WaitingMessage[]): number {
 
 /** Stands in place of the size when a message is consumed. */
 const DONE = -1
+/** So many times `countMax` messages can wait for a retry beside the others. */
+const PAUSED_FACTOR = 20
 
 /**
  * Offsets of the messages of one queue that were pulled and wait or are being consumed. The group
@@ -50,6 +52,7 @@ export class ProcessQueue {
   #sizes: number[] = []
   #first = 0
   #count = 0
+  #pausedCount = 0
   #bytes = 0
   #nextOffset: number
   #isDropped = false
@@ -89,6 +92,22 @@ export class ProcessQueue {
   /** All messages before this offset are consumed or filtered out. */
   get committable(): number {
     return this.#offsets[this.#first] ?? this.#nextOffset
+  }
+
+  /** @internal The start of the next pull. */
+  get nextOffset(): number {
+    return this.#nextOffset
+  }
+
+  /** @internal */
+  get waitingOffsets(): number[] {
+    return this.#offsets.filter((_, index) => this.#sizes[index] !== DONE)
+  }
+
+  /** @internal Messages that wait for their retry must not stop the others. */
+  countPaused(change: number): void {
+    this.#pausedCount += change
+    if (this.#room !== undefined && this.#isBelowLimits()) this.#room.resolve()
   }
 
   has(message: WaitingMessage): boolean {
@@ -155,7 +174,8 @@ export class ProcessQueue {
     if (this.#mayOverdraw) return this.#count < countMax
     const span = (this.#offsets.at(-1) ?? 0) - (this.#offsets[this.#first] ?? 0)
     // The limit may have fallen below the size of the pull.
-    const isRoom = this.#count + Math.min(this.#roomCount, countMax) <= countMax
+    const count = this.#count - Math.min(this.#pausedCount, PAUSED_FACTOR * countMax)
+    const isRoom = count + Math.min(this.#roomCount, countMax) <= countMax
     return isRoom && this.#bytes < bytesMax && span < spanMax
   }
 

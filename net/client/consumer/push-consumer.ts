@@ -334,6 +334,7 @@ export class PushConsumer extends BackgroundLifecycle {
     return new Consumption({
       config: this.#config,
       calls: this.#calls,
+      retries: this.#member.store.retries,
       pauses: queues.pauses,
       isHeld: (queue) =>
         (this.#isPopped(queue.topic) ? this.#popping?.keeps(queue) : locks?.isHeld(queue)) ?? true,
@@ -360,11 +361,17 @@ export class PushConsumer extends BackgroundLifecycle {
   }
 
   #openQueue(queue: MessageQueue, startOffset: number): QueueBuffer {
+    const { retries } = this.#member.store
+    const consumption = this.#consumption
+    retries?.open(queue, startOffset)
     return new QueueBuffer({
       queue,
       startOffset,
       limits: () => this.#limits(),
-      target: this.#consumption,
+      target: {
+        add: (source, pulled) => consumption.add(source, retries?.admit(source, pulled) ?? pulled),
+        finish: (source) => consumption.finish(source),
+      },
       onProgress: (offset) => this.#member.store.set(queue, offset),
     })
   }

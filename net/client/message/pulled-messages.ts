@@ -36,6 +36,18 @@ export interface PulledMessage {
   readonly failure?: ClientError | undefined
 }
 
+/** The same message after so many failed attempts. */
+export function withTries(pulled: PulledMessage, reconsumeTimes: number): PulledMessage {
+  const { compressionFlags, failure, memoryBytes, message, queueOffset } = pulled
+  return {
+    compressionFlags,
+    failure,
+    memoryBytes,
+    message: { ...message, reconsumeTimes },
+    queueOffset,
+  }
+}
+
 /** The part of a pull response to decode. */
 export interface DecodeRange {
   /** A broker may also send messages before this offset, such as the rest of a batch. */

@@ -129,8 +129,32 @@ test('a message that waits for its retry stops no later one, and outlasts a rest
   })
   await expect.poll(() => count).toBe(2_101)
   await consumer.close()
-  const bodies = await place.collect(broadcast())
-  await expect.poll(() => bodies[0]).toBe('bad')
+  place.append('new')
+  const seen: string[] = []
+  await place.start({
+    ...broadcast(),
+    onMessage: async ([message]) => {
+      seen.push(`${message!.body.toString()} ${message!.reconsumeTimes}`)
+      return 'success'
+    },
+  })
+  await expect.poll(() => seen.at(-1)).toBe('new 0')
+  expect(seen).toEqual(['bad 1', 'new 0'])
+})
+
+test('more failed messages than queueCountMax stop no later one', async () => {
+  place.append(...Array(200).fill('bad'), 'good')
+  let isPassed = false
+  await place.start({
+    ...broadcast(),
+    queueCountMax: 50,
+    suspendMs: 30_000,
+    onMessage: async ([message]) => {
+      isPassed ||= message!.body.toString() === 'good'
+      return isPassed ? 'success' : 'later'
+    },
+  })
+  await expect.poll(() => isPassed).toBe(true)
 })
 
 test('the offset file of a Java client is used', async () => {
