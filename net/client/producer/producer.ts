@@ -197,11 +197,17 @@ export class Producer extends BackgroundLifecycle {
     messages: readonly SendableMessage[],
     options: Omit<SendOptions, 'shardingKey'> = NO_OPTIONS,
   ): Promise<readonly BatchSendResult[]> {
-    return this.#track(() =>
-      this.#traced(listOf('messages', messages), options, (given) =>
-        this.#sendBatch(given, options),
-      ),
-    )
+    return this.#track(() => {
+      const list = Array.from(listOf('messages', messages))
+      return this.#traced(list, options, (given) => {
+        // The priority of a received message gives way.
+        const isInherited = (at: number) => given[at]!.priority !== list[at]!.priority
+        const own = given.map((one, at) =>
+          isInherited(at) ? { ...one, priority: undefined } : one,
+        )
+        return this.#sendBatch(own, options)
+      })
+    })
   }
 
   /**

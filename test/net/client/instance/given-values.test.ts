@@ -236,6 +236,11 @@ test('a received message can be sent again with its own properties', async () =>
   const ofBatch = await producer.viewMessage('In', batch!.offsetMessageIds[0]!)
   const again = await producer.send({ ...ofBatch!, topic: 'Out' })
   expect((await producer.viewMessage('Out', again.offsetMessageId))!.tags).toBe('t')
+  // A batch has no priorities.
+  const [relayed] = await producer.sendBatch([{ ...received, topic: 'Out' }])
+  expect(await producer.viewMessage('Out', relayed!.offsetMessageIds[0]!)).toMatchObject({
+    tags: 't',
+  })
   const renamed = { ...received, topic: 'Out', tags: 'new', keys: [] }
   const { offsetMessageId } = await producer.send(renamed)
   const changed = await producer.viewMessage('Out', offsetMessageId)
