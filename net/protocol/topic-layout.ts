@@ -2,7 +2,7 @@
  * The layout of a topic with message groups, as brokers save it and tell it to each other.
  * `group-homes.ts` has its rules. RocketMQ has none of this.
  */
-import { required } from './header-table.ts'
+import { optional as optionalField, required } from './header-table.ts'
 import {
   boolean,
   int32,
@@ -93,7 +93,14 @@ export const Departures = object({
 export type Departures = ShapeOf<typeof Departures>
 
 /** GET_GROUP_HOMES. The response has {@link GroupHomes}. */
-export const GetGroupHomesRequestHeader = { topic: required('string') } as const
+export const GetGroupHomesRequestHeader = {
+  topic: required('string'),
+  /**
+   * For sharding keys, the brokers of the sender's route, separated by `;`. The response is then
+   * exact only for the others, which needs no look-up while all brokers run.
+   */
+  routed: optionalField('string'),
+} as const
 
 /** The brokers of a topic, also those that are down, by name. None for an unknown topic. */
 export const GroupHomes = object({

@@ -184,20 +184,23 @@ export class GrpcEndpoint implements Capability {
   }
 
   /** Undefined while the broker starts or stops. */
-  async #lookUp(topic: string, hasKeys = false): Promise<Layout | undefined> {
+  async #lookUp(topic: string): Promise<Layout | undefined> {
     if (!this.#hasLayouts) return undefined
     const routes = await this.#loadRoutes()
-    return this.#hasLayouts ? routes.layoutOf(topic, hasKeys) : undefined
+    return this.#hasLayouts ? routes.layoutOf(topic, true) : undefined
   }
 
   async #tellHomes(request: RemotingCommand): Promise<RemotingCommand> {
-    const { topic } = decodeHeader(GetGroupHomesRequestHeader, request.extFields)
-    const layout = await this.#lookUp(topic, true)
-    if (layout === undefined) {
+    const { routed, topic } = decodeHeader(GetGroupHomesRequestHeader, request.extFields)
+    const isForKeys = routed !== undefined && this.#hasLayouts
+    if (isForKeys) this.reviews.onKeyed(topic)
+    const saved = isForKeys ? await this.layouts.savedBeside(topic, routed.split(';')) : undefined
+    const layout = saved === undefined ? await this.#lookUp(topic) : undefined
+    const brokers = saved ?? (layout && (layout.isNew ? [] : [...layout.allBrokers]))
+    if (brokers === undefined) {
       const remark = 'the broker keeps no layouts at present'
       return createResponse(request, ResponseCode.SERVICE_NOT_AVAILABLE, { remark })
     }
-    const brokers = layout.isNew ? [] : [...layout.allBrokers]
     const own = this.#parts.topics.find(topic)
     const isParent = this.#parts.config.enableLmq && own !== undefined && isLiteTopic(own.config)
     const body = encodeBody(GroupHomes, { brokers, lacksLiteTopics: isParent ? undefined : true })

@@ -1,6 +1,7 @@
 /**
  * Updates the layouts of topics that no client of this broker uses: their clients may come here
- * only when another broker is already down. A topic whose groups the brokers route is looked up
+ * only when another broker is already down. A topic whose groups the brokers route, or that has had
+ * sharding keys, is looked up
  *
  *     at the start         unless it is known to be on no broker of another command
  *     after its change     which has probably reached the other brokers too
@@ -21,6 +22,7 @@ export class LayoutReviews {
   readonly #lookUp: (topic: string) => Promise<unknown>
   /** In the order of the rotation. */
   readonly #topics = new Set<string>()
+  readonly #keyed = new Set<string>()
   readonly #due = new Set<string>()
   /** Another broker has asked about these. */
   readonly #asked = new Set<string>()
@@ -37,20 +39,31 @@ export class LayoutReviews {
     this.#parts = parts
     this.#lookUp = lookUp
     for (const { name } of parts.topics.values()) {
-      this.onTopicChange(name)
       const { brokers, isComplete } = layouts.of(name)
+      if (brokers.size > 0) this.#keyed.add(name)
+      this.onTopicChange(name)
       if (isComplete && [...brokers.values()].every(({ isShard }) => isShard))
         this.#due.delete(name)
     }
   }
 
   onTopicChange(topic: string): void {
-    const isRouted = routesGroupsHere(this.#parts, topic)
+    const isKeyedGone = this.#parts.topics.find(topic) === undefined && this.#keyed.delete(topic)
+    const isRouted = this.#keyed.has(topic) || routesGroupsHere(this.#parts, topic)
     this.#asked.delete(topic)
     for (const topics of [this.#topics, this.#due]) {
       if (isRouted) topics.add(topic)
       else topics.delete(topic)
     }
+    // The other brokers then look for themselves, and take this one out.
+    if (isKeyedGone) this.#due.add(topic)
+  }
+
+  onKeyed(topic: string): void {
+    if (this.#keyed.has(topic) || this.#parts.topics.find(topic) === undefined) return
+    this.#keyed.add(topic)
+    this.onTopicChange(topic)
+    if (!this.#isRunning) void this.#run()
   }
 
   onAsked(topic: string): void {

@@ -14,6 +14,7 @@ import {
   NO_LAYOUT,
   revised,
   type Sighting,
+  type WritableBroker,
   wayOut,
 } from '../../protocol/group-homes.ts'
 import { GetGrpcPortRequestHeader, GetGrpcPortResponseHeader } from '../../protocol/grpc-port.ts'
@@ -119,6 +120,26 @@ export class TopicLayouts extends SavedMap<TopicLayout> implements ReplicatedTab
     return others()
       .map(([name, member]) => this.#brokerOf(member, states.get(name) !== 'running'))
       .filter(({ isAbsent, writeQueueCount }) => !isAbsent || writeQueueCount > 0)
+  }
+
+  /**
+   * The saved members of a topic, if these explain which of them a sender's route lacks.
+   * @returns undefined if that needs a look-up: one may have given up its queues, or be unknown
+   */
+  async savedBeside(
+    topic: string,
+    routed: readonly string[],
+  ): Promise<WritableBroker[] | undefined> {
+    const members = [...this.of(topic).brokers.values()].map(({ queues }) => queues)
+    const writable = members.filter(({ writeQueueCount }) => writeQueueCount > 0)
+    const lacking = writable.filter(({ name }) => !routed.includes(name))
+    if (members.length > 0 && lacking.length === 0) return writable
+    await this.rollCalls.begin()
+    const { absences, missing } = this.rollCalls
+    if (members.length === 0) return missing.length === 0 ? [] : undefined
+    const isAwaited = ({ name }: WritableBroker) =>
+      missing.includes(name) && !absences.hasLeft(name)
+    return lacking.every(isAwaited) ? writable : undefined
   }
 
   /** Shards stay for as long as their command has them. */

@@ -471,7 +471,7 @@ export class SendPipeline implements SendOwner {
     hold.sends.add(send)
     const expire = (): void => {
       hold.sends.delete(send)
-      const message = `no server for ${key} has responded in ${send.plan.timeoutMs} ms`
+      const message = `no server for ${key.replace(/[#/]$/, '')} has responded in ${send.plan.timeoutMs} ms`
       this.#failUnsent(send, hold.lastError ?? new ClientError('CLIENT_TIMEOUT', message))
     }
     send.timer = setTimeout(expire, Math.max(0, send.leftMs))

@@ -41,6 +41,8 @@ interface Known {
   /** Undefined if no broker has told any. The route counts then. */
   queues?: readonly MessageQueue[] | undefined
   lacksLiteTopics?: boolean | undefined
+  /** Whether any send needs the homes of groups. Those of keys cost the brokers less. */
+  readonly hasGroups?: boolean
   /** By `performance.now()`. Undefined until the first request has ended. */
   validUntilMs?: number
   /** The queues for keys, and what they were made of. */
@@ -61,8 +63,12 @@ export class TopicHomes {
 
   /** Whether a send can go on without {@link find}. @param routed the queues of the route */
   areKnown(topic: string, kind: HomeKind, routed: readonly MessageQueue[]): boolean {
-    const known = this.#known.get(topic)
-    if (known?.validUntilMs === undefined) return false
+    const known = this.#known.getOrInsertComputed(topic, () => ({}))
+    if (kind === 'groups' && known.hasGroups !== true) {
+      this.#known.set(topic, { hasGroups: true })
+      return false
+    }
+    if (known.validUntilMs === undefined) return false
     // A broker that has left the route may be down, or have lost the topic.
     if (kind === 'keys' && known.routed !== routed) return false
     const spareMs = kind === 'keys' && this.of(topic, kind, routed) === routed ? SPARE_MS : 0
@@ -81,7 +87,7 @@ export class TopicHomes {
     const known = this.#known.get(topic)
     const told = known?.queues
     if (known === undefined || told === undefined) return routed
-    if (kind === 'groups') return told
+    if (kind === 'groups') return known.hasGroups === true ? told : routed
     if (known.keyed?.routed !== routed || known.keyed.told !== told) {
       const isListed = this.#instance.routes.knownWriteRoute(topic)?.isListed === true
       known.keyed = { routed, told, queues: isListed ? routed : withAbsent(routed, told) }
@@ -111,10 +117,13 @@ export class TopicHomes {
     const masters = routes.brokersOf(topic).filter(({ brokerId }) => brokerId === MASTER_ID)
     const first = this.#turn++ % masters.length
     const asked = [...masters.slice(first), ...masters.slice(0, first)].slice(0, ASKED_COUNT)
+    const listed = known.hasGroups ? undefined : routes.knownWriteRoute(topic)?.writeQueues
+    const routed = listed && [...new Set(listed.map(({ brokerName }) => brokerName))].join(';')
     let validMs = VALID_MS
     try {
-      const told = await Promise.any(asked.map(({ address }) => this.#ask(address, topic)))
-      const queues = told.brokers.flatMap((one) => queuesOf(topic, one.name, one.writeQueueCount))
+      const told = await Promise.any(asked.map(({ address }) => this.#ask(address, topic, routed)))
+      const named = told.brokers.flatMap((one) => queuesOf(topic, one.name, one.writeQueueCount))
+      const queues = listed === undefined ? named : withAbsent(listed, named)
       known.lacksLiteTopics = told.lacksLiteTopics
       if (queues.length === 0) known.queues = undefined
       else if (JSON.stringify(queues) !== JSON.stringify(known.queues)) known.queues = queues
@@ -130,8 +139,8 @@ export class TopicHomes {
     known.validUntilMs = performance.now() + validMs
   }
 
-  async #ask(address: string, topic: string): Promise<GroupHomes> {
-    const extFields = encodeHeaderFields(GetGroupHomesRequestHeader, { topic })
+  async #ask(address: string, topic: string, routed?: string): Promise<GroupHomes> {
+    const extFields = encodeHeaderFields(GetGroupHomesRequestHeader, { topic, routed })
     const request = createRequest(RequestCode.GET_GROUP_HOMES, { extFields })
     const peer = `broker ${address}`
     // Without a heartbeat, or a close would wait for brokers that have got no message.

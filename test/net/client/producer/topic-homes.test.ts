@@ -31,6 +31,7 @@ test('only the first send waits for slow brokers', async () => {
   const homes = new TopicHomes({ routes, askServer } as unknown as ClientInstance)
   const find = () => homes.find('T').then(() => homes.of('T', 'groups', []))
 
+  expect(homes.areKnown('T', 'groups', [])).toBe(false)
   expect(await find()).toHaveLength(1)
   expect(await find()).toHaveLength(1)
   await homes.renew('T')
