@@ -135,6 +135,7 @@ export class LogStore extends BackgroundLifecycle {
   append(message: AnyKeys<LogInput>): Promise<AppendResult> {
     try {
       this.#assertOpen()
+      // oxlint-disable-next-line prefer-rest-params -- the type allows no second argument
       checkNoOptions(arguments[1])
       return this.#appender.append(message)
     } catch (error) {
@@ -150,6 +151,7 @@ export class LogStore extends BackgroundLifecycle {
    */
   async appendBatch(messages: Iterable<AnyKeys<LogInput>>): Promise<AppendResult[]> {
     this.#assertOpen()
+    // oxlint-disable-next-line prefer-rest-params -- as above
     checkNoOptions(arguments[1])
     return this.#appender.appendBatch(listOf('messages', messages))
   }
