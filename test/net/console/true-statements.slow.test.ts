@@ -326,7 +326,7 @@ function testLists(): void {
 
   it('repeats no row when older messages are requested twice', async () => {
     const [topic, group] = [await newTopic(), newName('failing')]
-    await Promise.all(Array.from({ length: 40 }, () => producer.send({ topic, body: 'x' })))
+    await Promise.all(Array.from({ length: 60 }, () => producer.send({ topic, body: 'x' })))
     await consumeAll(group, topic, '*', false, { reconsumeTimesMax: 0 })
     for (const place of [`/messages?topic=${topic}`, `/dead-letters/${group}`]) {
       await user.open(place)
@@ -337,7 +337,7 @@ function testLists(): void {
       await user.button('Load older messages').waitFor({ state: 'detached' })
       // Both responses have come when a later request has its own.
       await user.page.evaluate(`fetch('/api/messages?topic=${topic}').then(() => 0)`)
-      expect(await user.page.locator('.messages tr').count()).toBe(40)
+      expect(await user.page.locator('.messages tr').count()).toBe(60)
     }
   })
 }

@@ -45,6 +45,7 @@ describe('a group of brokers', () => {
       masterAddress: addressOf(1),
       masterEpoch: '1',
       syncStateSetEpoch: '1',
+      defaultMinInSync: '1',
     })
 
     const second = live.broker()

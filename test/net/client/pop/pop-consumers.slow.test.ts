@@ -262,6 +262,11 @@ test('a new group in an old topic gets all that is sent after its start', async 
   await using consumer = await SimpleConsumer.start({ ...options, subscriptions: { Old: '*' } })
   const [queue] = await sender.fetchQueues('Old')
   for (const body of ['a', 'b', 'c']) await sender.send({ topic: 'Old', body }, { queue })
-  const received = await consumer.receive({ timeoutMs: 20_000 })
-  expect(bodiesOf(received).slice(-3)).toEqual(['a', 'b', 'c'])
+  // Messages from just before the start may come first.
+  const bodies: string[] = []
+  await until(async () => {
+    bodies.push(...bodiesOf(await consumer.receive({ timeoutMs: 1000 })))
+    return bodies.includes('c')
+  })
+  expect(bodies.slice(-3)).toEqual(['a', 'b', 'c'])
 })
