@@ -232,6 +232,30 @@ test.each([true, false])('sharding keys keep their queues, with gRPC %s', async 
   expect(warnings.filter((line) => !isOn && line.includes('gRPC'))).toEqual([])
 })
 
+test('sharding keys leave a broker that was drained while no producer ran', async () => {
+  using folder = temporaryFolder()
+  const { nameServer, start, saved } = await prepare(folder.path, 'FIFO')
+  const brokersOfKeys = async () => {
+    const options = { nameServers: [nameServer], logger: silentLogger, sendTimeoutMs: 30_000 }
+    await using producer = await Producer.start({ ...options, group: 'g' })
+    const send = (shardingKey: string) =>
+      producer.send({ topic: 'Steps', body: 'x' }, { shardingKey })
+    const sent = await Promise.all(GROUPS.map(send))
+    return new Set(sent.map(({ queue }) => queue.brokerName))
+  }
+  const path = join(folder.path, 'b/agena/topic-layouts.json')
+  await using b = await start('b')
+  {
+    await using a = await start('a')
+    for (const broker of [a, b]) await createTopic(broker, 'NORMAL', { topic: 'Steps' })
+    expect(await brokersOfKeys()).toEqual(new Set(['a', 'b']))
+    await saved().toContain('Steps')
+    await createTopic(a, 'NORMAL', { topic: 'Steps', perm: 4 })
+    await expect.poll(() => readFileSync(path, 'utf8'), SOON).toMatch(/"writeQueueCount": ?0/)
+  }
+  expect(await brokersOfKeys()).toEqual(new Set(['b']))
+})
+
 test('a new broker learns from a running one of those that are down', async () => {
   using folder = temporaryFolder()
   const { start } = await prepare(folder.path)
