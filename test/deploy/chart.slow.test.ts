@@ -126,7 +126,7 @@ describe.skipIf(HELM_MISSING !== '')(`the chart${HELM_MISSING}`, () => {
   test('does not let the name servers of an upgraded release begin to enforce', () => {
     const values = { mode: 'elected', accessControl: { existingSecret: 'users' } }
     const words = ['template', 'agena', '--is-upgrade', '--show-only=templates/name-server.yaml']
-    expect(helm(words, values)).toMatch(/AGENA_ACCESS_CONTROL\s+value: report/)
+    expect(helm(words, values)).toContain('AGENA_ACCESS_CONTROL, value: "report"')
   })
 
   test.each(['1st', 'mq.prod'])('gives the release %s valid names', (release) => {
