@@ -21,6 +21,12 @@ test('delivery is in the order of the times, whatever the order of the sends', a
   const startMs = Date.now() + AHEAD_MS
   const dues = Array.from({ length: 300 }, (_, index) => startMs + ((index * 37) % 300) * 5)
   await Promise.all(dues.map((due) => sendLater(running, 'T', { TIMER_DELIVER_MS: String(due) })))
+  // Messages that are due much later enter the wheel without haste.
+  const enteredCount = async () => {
+    const { body } = await running.ask(RequestCode.GET_BROKER_RUNTIME_INFO, {})
+    return Number(JSON.parse(body.toString()).table.timerCongestNum)
+  }
+  await expect.poll(enteredCount).toBe(dues.length)
   await approach(clock, startMs)
   const messages = await whenDelivered(running, 'T', dues.length)
   expect(dueTimes(messages)).toEqual(dues.toSorted((left, right) => left - right))
