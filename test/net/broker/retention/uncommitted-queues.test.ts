@@ -10,7 +10,8 @@ import { until } from '../../../helpers/until.ts'
 import { PopBroker, Subscription } from '../pop/pop-broker.ts'
 import { commit, large, lossOf } from './losses.ts'
 
-const store = { fileReservedMs: 0, deleteSegmentIntervalMs: 10, cleanResourceIntervalMs: 50 }
+/** Nothing expires before {@link expire}, while a backlog has no group yet. */
+const store = { fileReservedMs: 60_000, deleteSegmentIntervalMs: 10, cleanResourceIntervalMs: 50 }
 
 /** Each leaves 23 messages in queue 1 of the topic that it returns. */
 const BACKLOGS = {
