@@ -77,6 +77,7 @@ export class Housekeeping {
   /** False at the start, because another program may have deleted segments. */
   #areEndsSaved = false
   #hasEndsWarning = false
+  #hasAgeWarning = false
   #hasEnded = false
 
   constructor(setup: HousekeepingSetup, port: MessagePort) {
@@ -226,15 +227,23 @@ export class Housekeeping {
     })
   }
 
+  /** After a failure, the time of the file counts until the next check. */
   #endedMs(startOffset: number): number | undefined {
     const { segmentBytes } = this.#setup
     const endOffset = startOffset + segmentBytes
     if (this.#state.writtenOffset <= endOffset) return undefined
+    if (this.#ended?.endOffset === endOffset) return this.#ended.atMs
     const log = { directory: this.#layout.logFolders, segmentBytes }
-    if (this.#ended?.endOffset !== endOffset) {
-      this.#ended = { endOffset, atMs: timestampAt(this.#patient, log, endOffset) || undefined }
+    try {
+      this.#ended = { endOffset, atMs: timestampAt(this.#files, log, endOffset) || undefined }
+      this.#hasAgeWarning = false
+      return this.#ended.atMs
+    } catch (error) {
+      const message = `cannot read the age of the oldest segment yet: ${describeError(error)}`
+      if (!this.#hasAgeWarning) this.#post({ kind: 'warning', message })
+      this.#hasAgeWarning = true
+      return undefined
     }
-    return this.#ended.atMs
   }
 
   /** After a failure, the next check tries again. */
