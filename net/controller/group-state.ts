@@ -81,7 +81,7 @@ const REDUNDANT_COUNT = 3
 export function defaultMinOf({
   hasHadThree,
   set,
-}: Pick<GroupState, 'hasHadThree' | 'set'>): number {
+}: Partial<GroupState> & Pick<GroupState, 'set'>): number {
   return hasHadThree === true || set.length >= REDUNDANT_COUNT ? REDUNDANT_COUNT - 1 : 1
 }
 
