@@ -30,7 +30,7 @@ export interface DescribedNameServerOptions extends Options {
    *  @default 120000 */
   readonly idleMs?: Options['idleMs']
   /** File of the KV configs, read at start and written with every change.
-   *  @default `namesrv/kvConfig.json` in the user's home; in a program, none */
+   *  @default `~/namesrv/kvConfig.json`; in a program, none */
   readonly kvConfigPath?: Options['kvConfigPath']
   /** File to write all settings to when a request changes one, instead of `configFile`.
    *  @default none */

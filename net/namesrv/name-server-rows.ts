@@ -49,7 +49,7 @@ export const NAME_SERVER_ROWS = {
   /** Closes a connection after this time without traffic, in milliseconds. */
   idleMs: fixed(seconds, 120_000, 'serverChannelMaxIdleTimeSeconds'),
   /** File of the KV configs, read at start and written with every change.
-   *  @default `namesrv/kvConfig.json` in the user's home; in a program, none */
+   *  @default `~/namesrv/kvConfig.json`; in a program, none */
   kvConfigPath: fixed(text, undefined),
   /** File to write all settings to when a request changes one, instead of `configFile`. */
   configStorePath: fixed(text, undefined),

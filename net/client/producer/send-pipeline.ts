@@ -471,7 +471,8 @@ export class SendPipeline implements SendOwner {
     hold.sends.add(send)
     const expire = (): void => {
       hold.sends.delete(send)
-      const message = `no server for ${key.replace(/[#/]$/, '')} has responded in ${send.plan.timeoutMs} ms`
+      const name = key.replace(/[#/]$/, '')
+      const message = `no server for ${name} has responded in ${send.plan.timeoutMs} ms`
       this.#failUnsent(send, hold.lastError ?? new ClientError('CLIENT_TIMEOUT', message))
     }
     send.timer = setTimeout(expire, Math.max(0, send.leftMs))
