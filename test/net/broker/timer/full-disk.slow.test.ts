@@ -139,7 +139,9 @@ describe.skipIf(disk === undefined)('a disk that scheduled messages have filled'
     full.mounted.resize(0)
     await approach(full.clock, full.dueMs)
     const reason = () => full.store.log.obstacle?.message
-    await expect.poll(reason, LONG).toContain('no room to deliver or move them: add disk space')
+    // The rest of the newest segment may suffice to deliver them. Their group then holds the disk.
+    const remedy = /no room to deliver or move them: add disk space|of group G in T .* consume them/
+    await expect.poll(reason, LONG).toMatch(remedy)
     full.mounted.resize(32)
     await expect.poll(full.consume, LONG).toBe(full.keys.length)
     expect(full.delivered.toSorted()).toEqual(full.keys.toSorted())
