@@ -78,10 +78,8 @@ export const FIRST_BROKER_ID = 1
 const REDUNDANT_COUNT = 3
 
 /** @internal The default of `minInSyncReplicas`. */
-export function defaultMinOf({
-  hasHadThree,
-  set,
-}: Partial<GroupState> & Pick<GroupState, 'set'>): number {
+export function defaultMinOf(state: Partial<GroupState> & Pick<GroupState, 'set'>): number {
+  const { hasHadThree, set } = state
   return hasHadThree === true || set.length >= REDUNDANT_COUNT ? REDUNDANT_COUNT - 1 : 1
 }
 
