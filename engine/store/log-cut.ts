@@ -15,7 +15,7 @@ import type { Logger } from '../base/logger.ts'
 import { MIB } from '../base/units.ts'
 import { type FileSystem, readFully, writeFully } from '../file/file-system.ts'
 import type { StoreLayout } from '../file/store-layout.ts'
-import { withWorkFolder } from '../file/work-folder.ts'
+import { innerWorkFolder, withWorkFolder } from '../file/work-folder.ts'
 import { segmentName } from '../format/segment-name.ts'
 import { placeOf } from '../log/segment-listing.ts'
 
@@ -74,6 +74,14 @@ export function cutSegment(place: Place, cut: LogCut, beforeCut: () => void = ()
 /** Path for the removed end of a damaged segment. */
 export function cutPath({ files, layout }: Omit<Place, 'logger'>, offset: number): string {
   return freePath(files, join(layout.work, `cut-${segmentName(offset)}`))
+}
+
+/** A folder with parts of the log that were cut off. Only an operator deletes them. */
+export function folderOfCuts(files: FileSystem, layout: StoreLayout): string | undefined {
+  const inner = layout.logFolders.map((folder) => innerWorkFolder(folder, layout.work))
+  return [layout.work, ...inner].find((folder) => {
+    return files.exists(folder) && files.list(folder).some((name) => name.startsWith('cut-'))
+  })
 }
 
 /** Avoids overwriting files from earlier cuts. */

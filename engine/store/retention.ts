@@ -171,8 +171,8 @@ function growthBytes(rules: RetentionRules, facts: RetentionFacts): number {
 }
 
 /** The error for sends while the last room is kept for the writes that release a segment. */
-export function lastRoomError(leftBytes: number): StoreError {
-  const room = `the last ${byteText(leftBytes)} for the log are kept for retries and deliveries`
+export function lastRoomError(leftBytes: number, log: string): StoreError {
+  const room = `the last ${byteText(leftBytes)} for ${log} are kept for retries and deliveries`
   return new StoreError('STORE_SPACE_SHORT', `not enough free disk space: ${room}`)
 }
 

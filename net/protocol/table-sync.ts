@@ -33,6 +33,8 @@ export interface KnownTable {
 export interface SlaveRoom {
   /** Why it does not copy sends; undefined while it does. */
   readonly shortage: string | undefined
+  /** It would soon reject sends, unless a segment is deleted. */
+  readonly needsSpace: boolean
   /** Its log can grow up to this physical offset, if it keeps room for the release of holds. */
   readonly endOffset: number | undefined
   /** Its oldest segment, if it keeps that only for the consumers of its master. */
@@ -71,6 +73,7 @@ export const TableSyncRequest = object<TableSyncRequest>({
   room: optional(
     object<SlaveRoom>({
       shortage: optional(text),
+      needsSpace: boolean,
       endOffset: optional(int64),
       wanted: optional(object({ endOffset: int64, isExpired: boolean })),
     }),

@@ -24,6 +24,7 @@ import { storeErrorOf } from '../../engine/file/system-failure.ts'
 import { BuiltCounts } from '../../engine/queue/built-counts.ts'
 import { timestampAt } from '../../engine/queue/record-time.ts'
 import { type BuiltFiles, CheckpointKeeper } from '../../engine/store/checkpoint-keeper.ts'
+import { folderOfCuts } from '../../engine/store/log-cut.ts'
 import { newSegmentFolder } from '../../engine/store/new-segment-folder.ts'
 import { folderState, lackOfRoom } from '../../engine/store/retention.ts'
 import { SegmentDeleter } from '../../engine/store/segment-deletion.ts'
@@ -158,7 +159,7 @@ export class Housekeeping {
         if (message.isPaused || this.#checkpoints.isWaitingForRoom) {
           this.#syncWithoutRoom(message.startOffset)
         }
-        this.#checkDisk(message.startOffset)
+        this.#checkDisk(message.startOffset, message.isShort)
         if (!this.#areEndsSaved) this.#saveQueueEnds(message.startOffset)
         break
       case 'delete-segment':
@@ -208,7 +209,7 @@ export class Housekeeping {
     return shortage && { code: shortage.code, message: shortage.message }
   }
 
-  #checkDisk(startOffset: number): void {
+  #checkDisk(startOffset: number, isShort = false): void {
     const path = findSegment(this.#patient, this.#layout.logFolders, startOffset)
     const spaces = this.#layout.newLogFolders.map((folder) => this.#patient.space(folder))
     const roomiest = spaces.reduce((best, one) =>
@@ -220,6 +221,7 @@ export class Housekeeping {
       // When somebody deleted the file by hand, count it as expired.
       oldestModifiedMs: this.#patient.exists(path) ? this.#patient.modifiedMs(path) : 0,
       oldestEndedMs: this.#endedMs(startOffset),
+      folderOfCuts: isShort ? folderOfCuts(this.#patient, this.#layout) : undefined,
       space: roomiest,
       queueSpace: this.#patient.space(this.#layout.consumeQueue),
       builtOffset: this.#checkpoints.builtOffset,

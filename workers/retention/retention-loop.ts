@@ -110,6 +110,8 @@ export interface SlaveNeeds {
   readonly shortage: string | undefined
   /** Beyond this physical offset, too few slaves have room for the log. */
   readonly endOffset: number
+  /** Nothing is confirmed without slaves that have yet to tell their room. */
+  readonly isUnknown: boolean
 }
 
 /** The deletion of the oldest segment, if no hold objects. */
@@ -132,11 +134,18 @@ interface Expiring {
 export class RetentionLoop {
   /** @internal The size of the log's disk; 0 before the first check. */
   diskBytes = 0
+  /** @internal See {@link RetentionDecision.needsSpace}. */
+  needsSpace = false
   /** @internal Set while the disk needs a segment for which a slave's master could answer. */
   wanted: WantedSegment | undefined
   readonly #parts: RetentionParts
   readonly #room: LogRoom
-  #slaves: SlaveNeeds = { wanted: undefined, shortage: undefined, endOffset: Infinity }
+  #slaves: SlaveNeeds = {
+    wanted: undefined,
+    shortage: undefined,
+    endOffset: Infinity,
+    isUnknown: false,
+  }
   /** The end of the segment that slaves want, once nothing holds it. */
   #grantedOffset = 0
   #expiring: Expiring | undefined
@@ -176,13 +185,24 @@ export class RetentionLoop {
     const { config, holds, log } = this.#parts.store
     const { segmentBytes, startOffset } = log.segments
     const isLarge = this.#room.endOffset - startOffset >= 2 * ROOM_SEGMENTS_MAX * segmentBytes
-    const isKept = config.expire && config.cleanFileForcibly && holds.wantsRoom
+    const isLimited = config.logBytesMax > 0 && config.whenFull === 'refuse'
+    const isKept = config.expire && config.cleanFileForcibly && holds.wantsRoom && !isLimited
     return isKept && isLarge ? this.#room.endOffset : undefined
   }
 
   /** @internal See {@link SlaveNeeds.endOffset}. */
   get slavesEndOffset(): number {
     return this.#slaves.endOffset
+  }
+
+  /** @internal See {@link SlaveNeeds.isUnknown}. */
+  get isSlavesRoomUnknown(): boolean {
+    return this.#slaves.isUnknown
+  }
+
+  /** @internal See {@link LogRoom.isShortForSlaves}. */
+  get isShortForSlaves(): boolean {
+    return this.#room.isShortForSlaves
   }
 
   /** @internal Slaves need nothing before this physical offset for this store's consumers. */
@@ -192,14 +212,15 @@ export class RetentionLoop {
 
   /** @internal */
   serveSlaves(needs: SlaveNeeds): void {
-    const { endOffset, shortage, wanted } = this.#slaves
+    const { endOffset, isUnknown, shortage, wanted } = this.#slaves
     const { appendedOffset, segments } = this.#parts.store.log
     const isSame = needs.wanted?.endOffset === wanted?.endOffset
     this.#slaves = needs
     if (!isSame) this.#grantedOffset = 0
     if (!isSame || (needs.shortage === undefined) !== (shortage === undefined)) this.#checkIn(0)
     const wasNear = endOffset - appendedOffset < ROOM_SEGMENTS_MAX * segments.segmentBytes
-    if (wasNear && (needs.endOffset > endOffset || !isSame)) this.#parts.onRoomChange()
+    const hasGrown = wasNear && (needs.endOffset > endOffset || !isSame)
+    if (hasGrown || (isUnknown && !needs.isUnknown)) this.#parts.onRoomChange()
   }
 
   /** Starts the checks, and trims what an earlier process left. */
@@ -281,14 +302,17 @@ export class RetentionLoop {
     const facts = this.#factsOf(check)
     const decision = decideRetention(config, { ...facts, isTiered: tier !== undefined })
     this.diskBytes = check.space.totalBytes
+    this.needsSpace = decision.needsSpace
     holds.noteChecked(decision)
 
     // A hold of an expired segment would hide the more urgent question of the slaves.
     const isForSlaves = !decision.needsSpace && this.#wantedBySlaves !== undefined
     const due = isForSlaves ? undefined : this.#dueOf(facts, decision)
     const hold = due ? this.#holdOf(due, decision) : this.#lookAhead(decision)
-    const disk = { leftBytes: roomBytes(config, facts), shortage: decision.shortage }
-    this.#room.update(disk, due && hold, this.#slaves.shortage)
+    const keepsRoom = this.keptEndOffset !== undefined
+    const disk = { leftBytes: roomBytes(config, facts), keepsRoom, shortage: decision.shortage }
+    this.#room.folderOfCuts = check.folderOfCuts
+    this.#room.update(disk, hold, this.#slaves)
     this.#endTrims()
 
     let isWaiting = hold !== undefined && hold.reason === undefined
@@ -520,6 +544,7 @@ export class RetentionLoop {
       kind: 'check-disk',
       startOffset,
       isPaused: store.progress.pause !== undefined,
+      isShort: store.log.obstacle !== undefined,
     }
     askHousekeeping(check)
   }

@@ -208,8 +208,12 @@ interface Retention {
   readonly retention: {
     /** The log can grow up to this physical offset before the disk has only its minimum left. */
     readonly roomEndOffset: number
+    /** The same, if the disk keeps room for the release of holds. */
+    readonly keptEndOffset: number | undefined
     /** The same on the slaves that messages wait for; infinite without any. */
     readonly slavesEndOffset: number
+    /** Some of these slaves have yet to tell it. `onReady` follows when they have. */
+    readonly isSlavesRoomUnknown: boolean
     /** The size of the log's disk; 0 before the first check. */
     readonly diskBytes: number
     checkSoon(): void

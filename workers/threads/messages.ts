@@ -97,6 +97,8 @@ export type FromWorker =
       readonly oldestModifiedMs: number
       /** @internal The store time of the record after that segment, if there is one. */
       readonly oldestEndedMs?: number | undefined
+      /** @internal During a shortage, a folder with parts of the log that were cut off. */
+      readonly folderOfCuts?: string | undefined
       /** Space of the log folder with the most room, and of the queues' folder. */
       readonly space: DiskSpace
       readonly queueSpace: DiskSpace
@@ -182,4 +184,6 @@ export type Chore = ToHousekeeping & {
   readonly isUrgent?: boolean
   /** With `check-disk`: reput is paused, so it hands over no files to flush. */
   readonly isPaused?: boolean
+  /** With `check-disk`: sends are rejected, so look for files that take space in vain. */
+  readonly isShort?: boolean
 }

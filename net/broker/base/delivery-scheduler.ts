@@ -91,6 +91,7 @@ export class DeliveryScheduler implements StoreListener {
     tail: QueueTail,
     releasedOffset: number,
   ): AppendOutcome {
+    if (this.#store.retention.isSlavesRoomUnknown) return AppendOutcome.NOT_READY
     return this.#noteAppend(
       source,
       appendAgain(appenderFor(this.#store, releasedOffset), record, tail),

@@ -63,6 +63,8 @@ export interface InternalQueueParts {
    * with that of the next message.
    */
   readonly isSoon: (unit: ConsumeQueueUnit) => boolean
+  /** Whether a master has dealt with the messages before the log's start. @default false */
+  readonly areExpiredDone?: () => boolean
 }
 
 export class InternalQueue {
@@ -169,15 +171,15 @@ export class InternalQueue {
 
   /** Goes on at the oldest message that still exists. @returns false when the next one exists */
   skipExpired(): boolean {
-    const { store, logger } = this.#parts
+    const { store, logger, areExpiredDone } = this.#parts
     const { name, topic, queueId } = this.#place
     const minOffset = store.reads.minOffsetSync(topic, queueId)
     if (minOffset <= this.#nextOffset) return false
-    logger.error(
-      `${name}: the messages ${this.#nextOffset} to ${minOffset - 1} expired before they were ` +
-        'delivered',
-    )
-    this.expiredCount += minOffset - this.#nextOffset
+    if (areExpiredDone?.() !== true) {
+      const messages = `the messages ${this.#nextOffset} to ${minOffset - 1}`
+      logger.error(`${name}: ${messages} expired before they were delivered`)
+      this.expiredCount += minOffset - this.#nextOffset
+    }
     this.#moveTo(minOffset)
     return true
   }

@@ -6,6 +6,7 @@ import { PropertyName } from '../../../engine/format/message-const.ts'
 import { decodeProperties, encodeProperties } from '../../../engine/format/properties-codec.ts'
 import { type RecordSource, recordBytes } from '../../../engine/format/record-encoder.ts'
 import { BLANK_RECORD_BYTES, PROPERTIES_MAX_BYTES } from '../../../engine/format/record-format.ts'
+import { roomSegmentsOf } from '../../../workers/retention/holds.ts'
 import {
   AppendOutcome,
   type Log,
@@ -85,7 +86,10 @@ export function appenderFor(
   const { holds, log, retention } = store
   const isHeld = releasedOffset < (holds.local?.endOffset ?? 0)
   const keptOffset = log.appendedOffset + KEPT_SEGMENTS * log.segments.segmentBytes
-  if (!isHeld && retention.slavesEndOffset <= keptOffset) {
+  // Readers need less, so sends go on. A hold that is not known yet may need all of it.
+  const isKept = holds.local === undefined || roomSegmentsOf(holds.local) >= KEPT_SEGMENTS
+  const ownEndOffset = (isKept ? retention.keptEndOffset : undefined) ?? Infinity
+  if (!isHeld && Math.min(ownEndOffset, retention.slavesEndOffset) <= keptOffset) {
     return { log, light: store.light, append: () => AppendOutcome.DISK_FULL }
   }
   if (log.obstacle === undefined) return store

@@ -32,7 +32,7 @@ export interface CopyRule {
   shortage(copies: Copies): string | undefined
   /** The brokers that every message waits for, and that are not connected. */
   absentIds(copies: Copies): readonly number[]
-  /** Whether no message can be confirmed without these connected slaves. */
+  /** Whether no message can be confirmed without these slaves. */
   needsOneOf(slaveIds: readonly number[], copies: Copies): boolean
   /** How to talk to a slave that connects. */
   protocol(reply: (bytes: Buffer) => void): FeedProtocol

@@ -148,12 +148,13 @@ export class Slave implements Capability {
     }
   }
 
-  /** See `replica-room.ts`. While the log is copied, the progress ends the holds. */
+  /** See `replica-room.ts`. While the disk has room, the progress ends the holds. */
   #shareRoom(room: MasterRoom | undefined): void {
     const { holds, log, retention } = this.#parts.store
     const isShort = log.obstacle !== undefined
     const before = holds.releasedOffset
-    holds.releasedOffset = isShort ? (room?.releasedOffset ?? 0) : 0
+    const isWaiting = isShort || retention.wanted !== undefined
+    holds.releasedOffset = isWaiting ? (room?.releasedOffset ?? 0) : 0
     if (holds.releasedOffset > before) retention.checkSoon()
     this.link.isUrgent = isShort && room?.isShort === true
   }

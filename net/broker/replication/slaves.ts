@@ -85,6 +85,7 @@ export class Slaves implements Capability, Replicas, Copies {
       },
     }
     parts.store.listen(listener)
+    this.#shareRoom()
   }
 
   /** The connected slaves. */
@@ -250,6 +251,8 @@ export class Slaves implements Capability, Replicas, Copies {
   everySecond(nowMs: number): void {
     this.#gate.sweep(nowMs)
     for (const feed of this.#feeds) feed.sweep(nowMs, this.#parts.config)
+    // The in-sync set may have changed, and slaves that only poll never report their room.
+    this.#shareRoom()
   }
 
   /** Waits until slaves that keep up have the end of the log: one may be the next master. */
@@ -279,7 +282,7 @@ export class Slaves implements Capability, Replicas, Copies {
   }
 
   #shareRoom(): void {
-    serveSlaves(this.#parts.store, this.tableReplicas, (ids) => this.#copies.needsOneOf(ids, this))
+    serveSlaves(this.#parts.store, this.#copies, this)
   }
 
   #settled(): Promise<void> {

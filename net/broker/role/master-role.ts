@@ -10,6 +10,7 @@ import type { GroupMember } from '../failover/group-member.ts'
 import { InSyncSet } from '../failover/in-sync-set.ts'
 import { MasterAdvice } from '../pull/reader-advice.ts'
 import { masterStatusRoute } from '../replication/ha-status.ts'
+import { hasMoreRoom } from '../replication/replica-room.ts'
 import { Slaves, type SlavesParts } from '../replication/slaves.ts'
 import type { SubscriptionGroups } from '../subscriptions/subscription-groups.ts'
 import type { TopicConfigs } from '../topics/topic-configs.ts'
@@ -130,9 +131,11 @@ export class MasterRole implements Role {
     if (isOnlySlow && inSync.length < member.inSyncMin) return
     // Disks often stall together. A slave that has overtaken the overdue flush has a better one.
     const flushedMin = isOnlySlow ? this.#blockedOffset : 0
-    const successors = inSync.filter(
-      (id) => (this.slaves.tableReplicas.get(id)?.flushedOffset ?? 0) >= flushedMin,
-    )
+    const isShort = store.log.obstacle?.code === 'STORE_SPACE_SHORT'
+    const successors = inSync.filter((id) => {
+      const { flushedOffset = 0, room } = this.slaves.tableReplicas.get(id) ?? {}
+      return flushedOffset >= flushedMin && (!isShort || hasMoreRoom(store, room))
+    })
     if (successors.length === 0 || this.#handingOver !== undefined) return
     logger.warn(`this master cannot write, and hands over: ${describeError(obstacle)}`)
     this.#handingOver = member.handOver(successors).finally(() => {

@@ -114,6 +114,7 @@ export class RunningTimer {
       finished: this.#finished,
       metrics: this.metrics,
       rolls: this.#rolls,
+      moved: this.moved,
       onEntered: () => this.#due?.wake(),
     })
     this.follow()
@@ -185,6 +186,13 @@ export class RunningTimer {
     if (this.#due === undefined && this.#resumption?.commitLogOffset === undefined) return false
     if (!this.moved.clear(endOffset)) return this.moved.holdReason ?? true
     return this.#saved.movedOffset < endOffset
+  }
+
+  /** A slave's segment may go before the progress says that its messages are delivered or moved. */
+  noteDeleting(): void {
+    const { holds, log } = this.#parts.store
+    const endOffset = log.segments.startOffset + log.segments.segmentBytes
+    if (endOffset <= holds.releasedOffset) this.moved.raise(endOffset)
   }
 
   async close(): Promise<void> {

@@ -45,6 +45,7 @@ export interface TimerEntriesParts {
   readonly logger: Logger
   readonly metrics: TimerMetrics
   readonly rolls: RollWindows
+  readonly moved: { readonly offset: number }
   /** Called when messages were entered. */
   readonly onEntered: () => void
 }
@@ -81,6 +82,7 @@ export class TimerEntries implements DeliverySource {
       },
       onFinished: () => undefined,
       isSoon: () => true,
+      areExpiredDone: () => parts.moved.offset >= store.log.segments.startOffset,
     })
   }
 

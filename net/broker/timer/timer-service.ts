@@ -80,6 +80,9 @@ export class TimerService implements Capability, StoreListener {
     store.listen(this)
     store.holds.add('timers', {
       holds: ({ endOffset }) => this.#running?.holds(endOffset) ?? false,
+      onDeleting: (cause) => {
+        if (cause !== 'tier') this.#running?.noteDeleting()
+      },
     })
   }
 

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { ETCD_MISSING } from '../../helpers/etcd-server.ts'
 import { SmallDisk } from '../../helpers/small-disk.ts'
-import { smallDisks } from './capabilities/small-disks.ts'
+import { SMALL_DISK_SETTINGS, smallDisks } from './capabilities/small-disks.ts'
 import { runCluster, type Setup } from './cluster-run.ts'
 import { describeFindings } from './failure-report.ts'
 import { parseSchedule } from './schedule.ts'
@@ -13,13 +13,16 @@ const SCHEDULES = [
   'fillUp load=retries small=slaves megabytes=8',
   'fillUp load=backlog small=oneSlave megabytes=8',
   'fillUp load=deadLetters small=all megabytes=8',
-  'fillUp load=timers small=slaves megabytes=8',
+  'fillUp load=timers small=slaves megabytes=3',
   'fillUp load=retries small=all megabytes=3',
   'fillUp load=timers small=all megabytes=3',
+  'fillUp load=timers small=slaves megabytes=8 away=slaves',
+  'fillUp load=timers small=all megabytes=3 away=master',
 ]
 
 const SETUP: Setup<ElectedGroup> = {
-  create: (folder, findings) => ElectedGroup.create(folder, findings, {}),
+  create: (folder, findings) =>
+    ElectedGroup.create(folder, findings, { ownSettings: SMALL_DISK_SETTINGS }),
   capabilities: [smallDisks],
 }
 

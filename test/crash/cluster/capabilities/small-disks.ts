@@ -3,8 +3,9 @@
  * the consumers have all acknowledged messages. The brokers have their default rules of retention.
  */
 import { randomBytes } from 'node:crypto'
+import { globSync, readFileSync, rmSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { KIB } from '../../../../engine/base/units.ts'
+import { KIB, MIB } from '../../../../engine/base/units.ts'
 import { PushConsumer } from '../../../../net/client/index.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { type Capability, operation } from '../capability.ts'
@@ -16,23 +17,34 @@ import { SCRATCH_TOPIC, type World } from '../world.ts'
 
 const TOPIC = 'ShopBulk'
 const GROUP = 'shop-bulk'
-const SETTINGS = new Map([
-  ['keepUnconsumedMessages', 'auto'],
-  ['cleanFileForciblyEnable', 'auto'],
-  ['diskFreeBytesMin', `${256 * KIB}`],
-])
+export const SMALL_DISK_SETTINGS = {
+  keepUnconsumedMessages: 'auto',
+  cleanFileForciblyEnable: 'auto',
+  diskFreeBytesMin: 256 * KIB,
+}
 const BODY = randomBytes(SEGMENT_BYTES / 12)
-/** Like a disk of many gigabytes, it must not fill between two checks. */
-const SEND_PAUSE_MS = 20
+/** Like a disk of many gigabytes, it must not fill between two reports of a slave. */
+const FILL_MS = 8_000
 /** Time in which the scheduled messages of one step are sent, on a busy machine too. */
 const DELAY_MS = 20_000
+/** Members are down for this long before and after the time of delivery. */
+const AWAY_MS = 1_000
 /** Of the messages, one in so many fails. */
 const FAILING_SHARE = 10
 
 /** What fills the disks. The last two are backlogs in which some messages fail. */
 const LOADS = ['backlog', 'timers', 'retries', 'deadLetters'] as const
 const SMALL = ['all', 'slaves', 'oneSlave'] as const
+/** Who is down while the scheduled messages fall due. */
+const AWAY = ['nobody', 'master', 'slaves'] as const
 type Load = (typeof LOADS)[number]
+
+interface Scenario {
+  readonly small: readonly Member[]
+  readonly megabytes: number
+  readonly load: Load
+  readonly away: (typeof AWAY)[number]
+}
 
 export function smallDisks(world: World<ElectedGroup>): Capability {
   const disks = new SmallDisks(world)
@@ -40,12 +52,12 @@ export function smallDisks(world: World<ElectedGroup>): Capability {
     weight: 1,
     isFault: true,
     isExclusive: true,
-    choices: { load: LOADS, small: SMALL, megabytes: [8, 3] },
-    async run({ load, small, megabytes }) {
+    choices: { load: LOADS, small: SMALL, megabytes: [8, 3], away: AWAY },
+    async run({ small, ...rest }) {
       const { master } = await world.group.term()
       const slaves = world.group.members.filter((member) => member !== master)
       const members = { all: world.group.members, slaves, oneSlave: slaves.slice(0, 1) }[small]
-      await world.group.timeline.during(() => disks.fillAndDrain(members, megabytes, load))
+      await world.group.timeline.during(() => disks.fillAndDrain({ ...rest, small: members }))
       return true
     },
   })
@@ -62,30 +74,51 @@ class SmallDisks {
     this.#world = world
   }
 
-  async fillAndDrain(small: readonly Member[], megabytes: number, load: Load): Promise<void> {
-    const { admin, findings, group } = this.#world
+  async fillAndDrain({ small, megabytes, load, away }: Scenario): Promise<void> {
+    const { findings, group } = this.#world
     await this.#world.saveTopic(TOPIC, 1, 'master')
     await this.#world.consumerGroup(GROUP)
-    for (const { address } of group.members) await admin.brokers.updateConfig(address, SETTINGS)
     // From here on, the group reads the topic.
     await this.#drain('backlog')
     for (const { disk } of small) disk!.resize(megabytes)
-    await this.#fill(small, load)
+    const dueMs = Date.now() + DELAY_MS
+    const pauseMs = (FILL_MS * BODY.length) / (megabytes * MIB)
+    await this.#fill(small, pauseMs, load === 'timers' ? { deliverAt: dueMs } : {})
+    if (away !== 'nobody') await this.#restartAfter(dueMs, away)
     await this.#drain(load)
-    await group.whenWhole()
     for (const { disk } of small) disk!.resize(DISK_MEGABYTES)
+    for (const { name, logPath } of group.members) {
+      const [loss] =
+        /^.*(is not delivered|expired before).*$/m.exec(readFileSync(logPath, 'utf8')) ?? []
+      if (loss !== undefined) findings.add('false-alarm', `${name}: ${loss}`)
+    }
     findings.trace(`drained after ${this.#count} messages`)
   }
 
   /** Sends until that is rejected. Without one slave the group goes on, far ahead of it. */
-  async #fill(small: readonly Member[], load: Load): Promise<void> {
-    const delay = load === 'timers' ? { deliverAt: Date.now() + DELAY_MS } : {}
+  async #fill(
+    small: readonly Member[],
+    pauseMs: number,
+    delay: { deliverAt?: number },
+  ): Promise<void> {
     let aheadCount = small.length === 1 ? 200 : Number.POSITIVE_INFINITY
-    for (; aheadCount > 0; await sleep(SEND_PAUSE_MS)) {
+    for (; aheadCount > 0; await sleep(pauseMs)) {
       const outcome = await this.#send(delay)
       if (outcome !== true && outcome.includes('disk space') && (await this.#isHeld(small))) return
       if (small.length === 1 && (await this.#isHeld(small))) aheadCount -= 1
     }
+  }
+
+  async #restartAfter(dueMs: number, away: 'master' | 'slaves'): Promise<void> {
+    const { group } = this.#world
+    const { master } = await group.term()
+    const members = group.members.filter((member) => (member === master) === (away === 'master'))
+    await sleep(Math.max(0, dueMs - Date.now() - AWAY_MS))
+    await Promise.all(members.map((member) => member.stop('SIGKILL')))
+    await sleep(2 * AWAY_MS)
+    await group.timeline.duringRestart(async () => {
+      await Promise.all(members.map((member) => member.start()))
+    })
   }
 
   async #drain(load: Load): Promise<void> {
@@ -113,7 +146,12 @@ class SmallDisks {
     await findings.insist('message-missed', isConsumed)
     await findings.insist('disk-drains', async () => {
       const shortages = await Promise.all(group.members.map((one) => this.#shortageOf(one)))
-      return shortages.find((text) => text !== undefined) ?? this.#send({})
+      const shortage = shortages.find((text) => text !== undefined)
+      // A member that was away for the whole log begins anew, and keeps the old one for an operator.
+      const [, cuts] = /run rm (\S+\/cut-\*)/.exec(shortages.join()) ?? []
+      if (cuts !== undefined) for (const path of globSync(cuts)) rmSync(path)
+      const areInSync = await Promise.all(group.members.map((one) => group.isInSync(one)))
+      return shortage ?? (areInSync.includes(false) ? 'a member is not in sync' : this.#send({}))
     })
     await findings.insist('message-missed', isConsumed)
   }

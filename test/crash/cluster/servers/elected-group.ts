@@ -32,6 +32,8 @@ interface Surroundings {
   readonly bucket?: Bucket
   /** @default false */
   readonly enableLmq?: boolean
+  /** They replace those of {@link BROKER_SETTINGS}. @default none */
+  readonly ownSettings?: Readonly<Record<string, string | number>>
 }
 
 /** Three brokers, a name server that elects their master, and etcd. */
@@ -52,7 +54,7 @@ export class ElectedGroup extends Elections<Member> implements Deployment {
   static async create(
     folder: string,
     findings: Findings,
-    { network, bucket, enableLmq }: Surroundings,
+    { network, bucket, enableLmq, ownSettings }: Surroundings,
   ): Promise<ElectedGroup> {
     // On a loopback address of its own, no other test takes the port of a server that is down.
     const host = network?.ownHost ?? `127.${randomInt(1, 255)}.${randomInt(1, 255)}.1`
@@ -62,6 +64,7 @@ export class ElectedGroup extends Elections<Member> implements Deployment {
       ...BROKER_SETTINGS,
       ...bucket?.settings,
       ...(enableLmq && { enableLmq }),
+      ...ownSettings,
       namesrvAddr: address,
       controllerAddr: address,
     }

@@ -162,7 +162,7 @@ test('a master moves letters for a slave while a forgotten group holds its log',
   await until(() => holds.local?.owner === 'groups')
   const wanted = { endOffset: log.segments.segmentBytes, isExpired: true }
   await until(() => {
-    retention.serveSlaves({ wanted, shortage: undefined, endOffset: Infinity })
+    retention.serveSlaves({ wanted, shortage: undefined, endOffset: Infinity, isUnknown: false })
     return retention.releasedOffset === wanted.endOffset
   })
   expect(await letters.state()).toMatchObject({ unfinished: [{ from: 1, to: 2 }] })

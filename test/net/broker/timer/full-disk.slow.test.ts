@@ -119,6 +119,7 @@ describe.skipIf(disk === undefined)('a disk that scheduled messages have filled'
   test.each([
     ['in the order of the log', 32, (number: number) => number],
     ['in no order', 32, (number: number) => (number * 769) % 2000],
+    ['in reverse order', 8, (number: number) => 2000 - number],
     ['on a disk of eight segments', 8, (number: number) => (number * 769) % 2000],
   ])(
     'drains when they are due %s',
@@ -139,7 +140,7 @@ describe.skipIf(disk === undefined)('a disk that scheduled messages have filled'
     full.mounted.resize(0)
     await approach(full.clock, full.dueMs)
     const reason = () => full.store.log.obstacle?.message
-    // The rest of the newest segment may suffice to deliver them. Their group then holds the disk.
+    // A segment that is preallocated already may suffice to deliver them. Their group then holds.
     const remedy = /no room to deliver or move them: add disk space|of group G in T .* consume them/
     await expect.poll(reason, LONG).toMatch(remedy)
     full.mounted.resize(32)
