@@ -4,6 +4,7 @@ import { KEY_SEPARATOR } from '../../engine/format/message-const.ts'
 import { AdminClient } from '../client/admin/admin-client.ts'
 import { decideTransaction, listOpenTransactions } from '../client/admin/open-transactions.ts'
 import { ClientError } from '../client/index.ts'
+import { inParallel, inRounds } from '../client/instance/in-parallel.ts'
 import type { BrokerAddress } from '../client/instance/route-cache.ts'
 import { DecisionOutcome, type OpenTransaction } from '../protocol/open-transaction.ts'
 import { printList } from './broker-pages.ts'
@@ -48,14 +49,12 @@ export async function decideTransactions(
   await using admin = new AdminClient(clusterOptions(namesrv))
   const brokers = await mastersIn(admin, { cluster })
   const unknown: string[] = []
-  for (const msgId of ids) {
-    const outcomes = new Set<string>()
-    for (const broker of brokers) {
-      outcomes.add(await decideTransaction(admin, broker, { msgId, isCommit }))
-    }
-    if (outcomes.has(DecisionOutcome.DECIDED)) {
+  const decide = (msgId: string) =>
+    inParallel(brokers, (broker) => decideTransaction(admin, broker, { msgId, isCommit }))
+  for await (const [msgId, outcomes] of inRounds(ids, decide)) {
+    if (outcomes.includes(DecisionOutcome.DECIDED)) {
       await printLine(`${msgId} ${isCommit ? 'committed' : 'rolled back'}`)
-    } else if (outcomes.has(DecisionOutcome.DECIDED_BEFORE)) {
+    } else if (outcomes.includes(DecisionOutcome.DECIDED_BEFORE)) {
       printNote(`${msgId} was decided before: nothing has changed`)
     } else unknown.push(msgId)
   }

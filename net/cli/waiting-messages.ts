@@ -5,6 +5,7 @@ import { KEY_SEPARATOR } from '../../engine/format/message-const.ts'
 import { AdminClient } from '../client/admin/admin-client.ts'
 import { cancelWaitingMessage, listWaitingMessages } from '../client/admin/waiting-messages.ts'
 import { ClientError } from '../client/index.ts'
+import { inParallel, inRounds } from '../client/instance/in-parallel.ts'
 import type { BrokerAddress } from '../client/instance/route-cache.ts'
 import { CancelOutcome, type WaitingMessage } from '../protocol/waiting-message.ts'
 import { brokerPages, PAGE_COUNT, type Page, printList, printNothing } from './broker-pages.ts'
@@ -35,8 +36,6 @@ export interface CancelArguments extends Selection {
 }
 
 const NOTHING = 'no scheduled message found'
-/** Requests at the same time. */
-const CANCELLING_MAX = 64
 
 /** Prints a line about each waiting message. */
 export async function listWaiting(options: WaitingArguments): Promise<void> {
@@ -70,12 +69,13 @@ async function cancelEach(
 ): Promise<void> {
   const brokers = await mastersIn(admin, { cluster, topic })
   const failures: string[] = []
-  for (const msgId of ids) {
+  const cancel = (msgId: string) =>
+    inParallel(brokers, (broker) => cancelWaitingMessage(admin, broker, { msgId, topic }))
+  for await (const [msgId, answers] of inRounds(ids, cancel)) {
     const outcomes = new Set<string>()
     let isPrinted = false
-    for (const broker of brokers) {
-      const { messages, outcome } = await cancelWaitingMessage(admin, broker, { msgId, topic })
-      for (const message of messages) await print(broker, message)
+    for (const [at, { messages, outcome }] of answers.entries()) {
+      for (const message of messages) await print(brokers[at]!, message)
       isPrinted ||= messages.length > 0
       outcomes.add(outcome)
     }
@@ -96,15 +96,12 @@ async function cancelAll(admin: AdminClient, options: Selection): Promise<void> 
   let cancelledCount = 0
   let deliveredCount = 0
   for await (const { broker, items } of brokerPages(admin, options, readerOf(admin, options))) {
-    for (let first = 0; first < items.length; first += CANCELLING_MAX) {
-      const some = items.slice(first, first + CANCELLING_MAX)
-      const results = await Promise.all(
-        some.map(({ offsetMsgId: msgId }) => cancelWaitingMessage(admin, broker, { msgId })),
-      )
-      const cancelled = results.flatMap(({ messages }) => messages)
-      for (const message of cancelled) await print(broker, message)
-      cancelledCount += cancelled.length
-      deliveredCount += some.length - cancelled.length
+    const cancel = ({ offsetMsgId: msgId }: WaitingMessage) =>
+      cancelWaitingMessage(admin, broker, { msgId })
+    for await (const [, { messages }] of inRounds(items, cancel)) {
+      for (const message of messages) await print(broker, message)
+      cancelledCount += messages.length
+      deliveredCount += 1 - messages.length
     }
   }
   const rest = deliveredCount === 0 ? '' : `; ${deliveredCount} were delivered meanwhile`

@@ -1,5 +1,6 @@
 /** Requests at the same time, so that a large cluster answers soon and nobody is flooded. */
 const CALLS_MAX = 32
+const CHANGES_MAX = 64
 
 /** Calls `work` for each item, several at the same time, and returns the results in order. */
 export async function inParallel<T, R>(
@@ -17,6 +18,25 @@ export async function inParallel<T, R>(
   }
   await Promise.all(Array.from({ length: Math.min(CALLS_MAX, items.length) }, workOn))
   return results
+}
+
+/**
+ * For changes, which then share the broker's flushes. Yields the results in order, round by round.
+ * @throws the first failure of a round, after the results of its other items
+ */
+export async function* inRounds<T, R>(
+  items: readonly T[],
+  work: (item: T) => Promise<R>,
+): AsyncGenerator<readonly [item: T, result: R], void, undefined> {
+  for (let first = 0; first < items.length; first += CHANGES_MAX) {
+    const round = items.slice(first, first + CHANGES_MAX)
+    const results = await Promise.allSettled(round.map(work))
+    for (const [at, result] of results.entries()) {
+      if (result.status === 'fulfilled') yield [round[at]!, result.value]
+    }
+    const failure = results.find((result) => result.status === 'rejected')
+    if (failure !== undefined) throw failure.reason
+  }
 }
 
 /**

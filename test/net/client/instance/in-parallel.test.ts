@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { answersOfAny, inParallel } from '../../../../net/client/instance/in-parallel.ts'
+import { answersOfAny, inParallel, inRounds } from '../../../../net/client/instance/in-parallel.ts'
 
 test('results are in the order of the items, and not all calls run at once', async () => {
   const items = Array.from({ length: 100 }, (_, at) => at)
@@ -23,4 +23,23 @@ test('one answer is enough, but not none', async () => {
   expect(await answersOfAny(['down', 'up'], work)).toEqual(['up'])
   expect(await answersOfAny([], work)).toEqual([])
   await expect(answersOfAny(['down', 'gone'], work)).rejects.toThrow('down')
+})
+
+test('a round of changes reports all that succeeded before its failure, and is the last', async () => {
+  const items = Array.from({ length: 200 }, (_, at) => at)
+  const [begun, reported]: [number[], number[]] = [[], []]
+  const change = async (item: number) => {
+    begun.push(item)
+    if (item === 70) throw new Error('rejected')
+    return -item
+  }
+  const report = async () => {
+    for await (const [item, result] of inRounds(items, change)) {
+      expect(result).toBe(-item)
+      reported.push(item)
+    }
+  }
+  await expect(report()).rejects.toThrow('rejected')
+  expect(begun).toEqual(items.slice(0, 128))
+  expect(reported).toEqual(begun.filter((item) => item !== 70))
 })
