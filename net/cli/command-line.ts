@@ -9,6 +9,7 @@ import { consoleCommand } from './commands/console.ts'
 import { consumeCommand } from './commands/consume.ts'
 import { dlqCommand } from './commands/dlq.ts'
 import { healthCommand } from './commands/health.ts'
+import { lagCommand } from './commands/lag.ts'
 import { migrateCommand } from './commands/migrate.ts'
 import { namesrvCommand } from './commands/namesrv.ts'
 import { produceCommand } from './commands/produce.ts'
@@ -43,6 +44,7 @@ const COMMANDS = [
   healthCommand,
   produceCommand,
   consumeCommand,
+  lagCommand,
   adminCommand,
   dlqCommand,
   timerCommand,

@@ -1,5 +1,6 @@
 import process from 'node:process'
 import { describeError } from '../../engine/base/errors.ts'
+import { counted } from '../../engine/base/printable.ts'
 import { sleep } from '../../engine/base/real-timers.ts'
 import { PropertyName } from '../../engine/format/message-const.ts'
 import { groupConfig } from '../client/admin/group-requests.ts'
@@ -17,8 +18,11 @@ import { LITE_PARENT_ATTRIBUTE } from '../protocol/subscription-group.ts'
 import { BROWSING_GROUP } from '../protocol/system-topics.ts'
 import { MASTER_ID } from '../protocol/topic-route.ts'
 import { clusterOptions } from './cluster-options.ts'
+import { ConsumeEnd, type ConsumeUntil } from './consume-end.ts'
+import { EXIT_INTERRUPTED } from './exit-codes.ts'
 import { warnOfMissingMasters } from './missing-masters.ts'
 import { printLine, printMessage, printRow } from './print-message.ts'
+import { progressBar, showProgress } from './progress.ts'
 import { STOP_SIGNALS } from './stop-signals.ts'
 import { printNote } from './terminal.ts'
 import { TopicTail } from './topic-tail.ts'
@@ -30,6 +34,7 @@ export interface ConsumeArguments {
   readonly topic: string
   readonly group?: string
   readonly from: ConsumeFrom
+  readonly until?: ConsumeUntil
   readonly tags: string
   readonly liteTopic?: readonly string[]
   readonly liteLag?: boolean
@@ -48,35 +53,85 @@ const TEMPORARY_ERRORS: readonly ClientErrorCode[] = [
   'CLIENT_TOPIC_NOT_FOUND',
 ]
 
-/** Prints messages until `count` is reached, a signal arrives, or the output fails. */
+/** Prints messages until `count` or `until` is reached, a signal arrives, or the output fails. */
 export async function consumeMessages(options: ConsumeArguments): Promise<void> {
   const stop = new AbortController()
   for (const signal of STOP_SIGNALS) process.once(signal, () => stop.abort())
   const notice = new WaitNotice(options)
-  await using consumer = await startWhenPossible(options, notice, stop.signal)
-  if (consumer === undefined) return
-  const countMax = options.count ?? Number.POSITIVE_INFINITY
+  await using end = options.until && new ConsumeEnd(options, options.until)
+  await using consumer = await startWhenPossible(options, end, notice, stop.signal)
+  const printing = { options, notice, end, signal: stop.signal }
+  if (consumer instanceof SimpleConsumer) await printLiteTopics(consumer, printing)
+  else if (consumer !== undefined) await printQueues(consumer, printing)
+  if (end === undefined || !stop.signal.aborted) return
+  printNote(`interrupted before the end of ${options.topic}`)
+  process.exitCode = EXIT_INTERRUPTED
+}
+
+interface Printing {
+  readonly options: ConsumeArguments
+  readonly notice: WaitNotice
+  readonly end: ConsumeEnd | undefined
+  readonly signal: AbortSignal
+}
+
+async function printQueues(
+  consumer: LitePullConsumer,
+  { end, notice, options, signal }: Printing,
+): Promise<void> {
+  const { count = Number.POSITIVE_INFINITY, group, topic } = options
+  const tail = group === undefined ? new TopicTail(consumer, options, notice.logger) : undefined
+  const isWanted = group === undefined ? filterOf(options) : () => true
   let printedCount = 0
-  const isPulling = consumer instanceof LitePullConsumer
-  const isTail = isPulling && options.group === undefined
-  const tail = isTail ? new TopicTail(consumer, options, notice.logger) : undefined
-  while (!stop.signal.aborted && printedCount < countMax) {
+  if (end !== undefined) consumer.stopAt(end.isBeyond)
+  const progress = (): string => {
+    const share = end?.shareDone(consumer)
+    const read = `read ${counted(printedCount, 'message')} of ${topic}`
+    return share === undefined ? read : `${progressBar(share)}, ${read}`
+  }
+  using shown = new DisposableStack()
+  if (end !== undefined && process.stderr.isTTY && !process.stdout.isTTY)
+    shown.defer(showProgress(process.stderr, progress))
+  for (let isIdle = false; !signal.aborted && printedCount < count;) {
     await tail?.follow()
-    const most = Math.min(POLL_COUNT_MAX, countMax - printedCount)
-    const asked = { timeoutMs: POLL_MS, countMax: most }
-    const messages = await (isPulling ? consumer.poll(asked) : consumer.receive(asked))
-    const wanted = options.group === undefined ? messages.filter(filterOf(options)) : messages
-    for (const message of wanted) {
-      // Nothing of this poll is committed or acknowledged, so the group gets it again.
-      if (!(await printMessage(message, options.json === true))) return
-    }
+    if (await end?.isReached(consumer, isIdle)) break
+    const messages = await consumer.poll(pollOptions(count - printedCount))
+    const wanted = messages.filter(isWanted)
+    if (!(await printAll(wanted, options))) return
     printedCount += wanted.length
-    if (isPulling) notice.afterPoll(consumer, wanted.length)
-    else await consumer.ack(messages)
-    if (!isPulling && printedCount === 0) notice.ofLiteTopics(options.liteTopic!.includes(ALL))
+    isIdle = messages.length === 0
+    // A filter that drops all messages on the way to the end is no wait.
+    notice.afterPoll(consumer, (end === undefined ? wanted : messages).length)
   }
   // The messages of the last poll were printed too, so they count as consumed.
-  if (isPulling && options.group !== undefined) await consumer.commit()
+  if (group !== undefined) await consumer.commit()
+}
+
+async function printLiteTopics(
+  consumer: SimpleConsumer,
+  { notice, options, signal }: Printing,
+): Promise<void> {
+  const { count = Number.POSITIVE_INFINITY, liteTopic = [] } = options
+  for (let printedCount = 0; !signal.aborted && printedCount < count;) {
+    const messages = await consumer.receive(pollOptions(count - printedCount))
+    if (!(await printAll(messages, options))) return
+    printedCount += messages.length
+    await consumer.ack(messages)
+    if (printedCount === 0) notice.ofLiteTopics(liteTopic.includes(ALL))
+  }
+}
+
+function pollOptions(leftCount: number): { timeoutMs: number; countMax: number } {
+  return { timeoutMs: POLL_MS, countMax: Math.min(POLL_COUNT_MAX, leftCount) }
+}
+
+/** @returns false if the output has failed. The group then has to get the whole poll again */
+async function printAll(
+  messages: readonly ReceivedMessage[],
+  { json }: ConsumeArguments,
+): Promise<boolean> {
+  for (const message of messages) if (!(await printMessage(message, json === true))) return false
+  return true
 }
 
 /** Prints a row for each lite topic and group with a large lag. */
@@ -95,11 +150,13 @@ export async function printLiteLags(options: ConsumeArguments): Promise<void> {
 /** Undefined when a signal arrives first. */
 async function startWhenPossible(
   options: ConsumeArguments,
+  end: ConsumeEnd | undefined,
   notice: WaitNotice,
   signal: AbortSignal,
 ): Promise<LitePullConsumer | SimpleConsumer | undefined> {
   while (!signal.aborted) {
     try {
+      await end?.measure()
       return await startConsumer(options, notice.logger)
     } catch (error) {
       if (!(error instanceof ClientError && TEMPORARY_ERRORS.includes(error.code))) throw error

@@ -1,8 +1,8 @@
 /**
  * The JSON of a message, which `consume --json`, `dlq read --json` and `store export` print, and
- * `store import` reads. Two members differ, since existing programs parse them: consumers print
- * `keys` as a list and a binary body as `bodyBase64`; an export has `keys` as a text, and a binary
- * body as `body` with a `bodyEncoding`.
+ * `store import` and `produce` read. Two members differ, since existing programs parse them:
+ * consumers print `keys` as a list and a binary body as `bodyBase64`; an export has `keys` as a
+ * text, and a binary body as `body` with a `bodyEncoding`.
  */
 import { PropertyName } from '../../engine/format/message-const.ts'
 
@@ -16,6 +16,7 @@ export const MESSAGE_MEMBERS = [
   'physicalOffset',
   'stream',
   'streamOffset',
+  'liteTopic',
   'messageId',
   'offsetMessageId',
   'msgId',

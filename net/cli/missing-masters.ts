@@ -44,7 +44,7 @@ export async function reportMissingMasters(
 }
 
 /** The command goes on without a master, and fails in the end. */
-export function reportIncomplete(error: Error): void {
+export function reportIncomplete(error: unknown): void {
   reportFailure(error)
   process.exitCode = EXIT_FAILURE
 }

@@ -106,7 +106,13 @@ export class WaitNotice {
     if (advice !== undefined) this.#rejection ??= `${message}: ${advice}`
     if (this.#rejection !== undefined || message === this.#warning) return
     this.#warning = message
-    printNote(`agena: ${message.trim().replace(/\s*\n\s*/g, ' ')}`)
+    const { group } = this.#awaited
+    const isUnknown = [`group ${group} does not exist`, `for this group, ${group}`].some((text) =>
+      message.includes(text),
+    )
+    const command = `agena admin updateSubGroup -c CLUSTER -g ${group}`
+    const remedy = isUnknown ? `; if the group is new, create it with "${command}"` : ''
+    printNote(`agena: ${message.trim().replace(/\s*\n\s*/g, ' ')}${remedy}`)
   }
 
   #say(what: string): void {

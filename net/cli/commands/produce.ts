@@ -8,6 +8,10 @@ import { COMING_TIME_EXAMPLES, comingTimeOf } from '../time-argument.ts'
 const EXAMPLES = `
 Each line of standard input becomes a message, byte for byte. Empty lines are skipped.
 
+With --input-format json, each line is a message as "agena consume --json" or "agena store export"
+prints it. It is sent at once with a new id, and keeps its body, keys, tags, flag, priority, lite
+topic and own properties. The messages of a queue go to one queue, in order.
+
 Examples:
   echo 'hello' | agena produce -t Greetings
   agena produce -t Greetings --tags formal --keys 17,18 < letters.txt
@@ -19,8 +23,22 @@ Examples:
   agena produce -t Greetings --count 1000         "message 1" to "message 1000"
   agena produce -t Greetings --sharding-key 17    all to one queue, in order
   agena produce -t Chats --lite-topic ann         to a lite topic of Chats
+  agena produce -t Orders --input-format json < orders.ndjson
   agena produce -t Greetings --json               prints where each message is stored
 `
+
+/** Options that would replace a part of a printed message, or break the order of its queue. */
+const OF_EACH_LINE = [
+  'tags',
+  'keys',
+  'key',
+  'priority',
+  'at',
+  'delay',
+  'delayLevel',
+  'shardingKey',
+  'liteTopic',
+]
 
 /** `agena produce`. */
 export function produceCommand(): Command {
@@ -63,10 +81,24 @@ export function produceCommand(): Command {
     .addOption(
       new Option('--file <path...>', 'send each file as one message instead').conflicts('count'),
     )
+    .addOption(
+      new Option('--input-format <format>', 'lines are bodies, or printed messages')
+        .choices(['lines', 'json'])
+        .default('lines')
+        .conflicts(['count', 'file']),
+    )
     .option('--in-flight <n>', 'sends in flight', integerArgument(1, 10_000), 32)
     .option('--json', 'print the result of each send as a JSON object')
     .addHelpText('after', EXAMPLES)
-    .action(async (options: ProduceArguments) => {
+    .action(async (options: ProduceArguments, command: Command) => {
+      const given = command.options.find(
+        (option) =>
+          OF_EACH_LINE.includes(option.attributeName()) &&
+          command.getOptionValueSource(option.attributeName()) === 'cli',
+      )
+      if (options.inputFormat === 'json' && given !== undefined) {
+        command.error(`error: option '${given.flags}' cannot be used with --input-format json`)
+      }
       const { produceMessages } = await import('../produce-messages.ts')
       await produceMessages(options)
     })

@@ -166,7 +166,7 @@ interface JsonLine {
 }
 
 /** Lines with JSON. A carriage return ends a line too, since JSON texts contain none. */
-async function* jsonLines(input: Readable): AsyncGenerator<JsonLine, void, undefined> {
+export async function* jsonLines(input: Readable): AsyncGenerator<JsonLine, void, undefined> {
   let returnCount = 0
   for await (const { number, bytes } of inputLines(input)) {
     if (number === 1 && bytes.subarray(0, 2).includes(0)) throw wideText()

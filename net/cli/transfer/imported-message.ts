@@ -18,6 +18,8 @@ const QUEUE_ID_MAX = 0x7fff_ffff
 export interface ImportedMessage extends LogMessage {
   /** The number of the shard from which it was exported, if any. */
   readonly shard: number | undefined
+  readonly body: Buffer
+  readonly properties: ReadonlyMap<string, string>
 }
 /** A record has two bytes for this length. */
 const PROPERTIES_BYTES_MAX = 0x7fff
@@ -39,7 +41,16 @@ export function importedMessage(
   onUnknown: (name: string) => void,
   owner: StoreOwner,
 ): ImportedMessage {
-  const members = parsed(line)
+  return messageIn(lineMembers(line), topic, onUnknown, owner)
+}
+
+/** Does the same as {@link importedMessage} with the result of {@link lineMembers}. */
+export function messageIn(
+  members: Members,
+  topic: string | undefined,
+  onUnknown: (name: string) => void,
+  owner: StoreOwner,
+): ImportedMessage {
   for (const name of Object.keys(members)) {
     if (KNOWN.has(name)) continue
     const meant = closestName(name, KNOWN)
@@ -64,7 +75,8 @@ export function importedMessage(
   }
 }
 
-function parsed(line: string): Members {
+/** @throws {TransferError} `TRANSFER_LINE_INVALID` */
+export function lineMembers(line: string): Members {
   if (/^\s*[[{]\s*$/.test(line)) {
     throw invalid(
       "a message must stand on one line, not in a list (jq -c '.[]' makes lines of one)",
@@ -145,7 +157,7 @@ function text(members: Members, name: string): string {
   throw invalid(`${name} is ${JSON.stringify(value)}, but must be a text`)
 }
 
-function optionalText(members: Members, name: string): string | undefined {
+export function optionalText(members: Members, name: string): string | undefined {
   return isMissing(members[name]) ? undefined : text(members, name)
 }
 

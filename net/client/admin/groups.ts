@@ -295,7 +295,10 @@ function byClient({ connectionSet }: ConsumerConnection) {
   return connectionSet.map((client) => [client.clientId, client] as const)
 }
 
-function progressOf(group: string, { consumeTps, offsetTable }: ConsumeStats): GroupProgress {
+export function progressOf(
+  group: string,
+  { consumeTps, offsetTable }: ConsumeStats,
+): GroupProgress {
   const queues = offsetTable.map(([queue, { lastTimestamp, loss, pop, ...offsets }]) => {
     const extras = { ...(pop && { pop }), ...(loss && { loss }) }
     return { ...queue, ...offsets, lastTimestampMs: lastTimestamp, ...extras }

@@ -58,6 +58,11 @@ export class ConsumeStats {
     }
   }
 
+  /** Counts the consumed messages of a call that has failed for others. */
+  recordConsumed(topic: string, count: number, nowMs: number): void {
+    this.#topics.get(topic)?.succeeded.add(nowMs, count)
+  }
+
   /** Removes a topic that is not consumed any more. */
   forget(topic: string): void {
     this.#topics.delete(topic)

@@ -14,10 +14,11 @@ import { ClientError } from '../message/client-error.ts'
 import { type MessageQueue, queueKey } from '../message/message-queue.ts'
 import { type PulledMessage, withTries } from '../message/pulled-messages.ts'
 import { hasTime, nextSlice } from '../message/time-slice.ts'
+import { BatchWait } from './batch-wait.ts'
 import type { BroadcastRetries } from './broadcast-retries.ts'
 import { type ConsumeSource, Dispatcher, type Inbox, type MessageTarget } from './dispatcher.ts'
 import type { ListenerCall, ListenerCalls } from './listener-calls.ts'
-import { isDone, type ListenerOutcome } from './listener-outcome.ts'
+import { failedOf, isDone, type ListenerOutcome } from './listener-outcome.ts'
 import {
   type PushConsumerConfig,
   reconsumeTimesMaxOf,
@@ -94,6 +95,7 @@ export class Consumption implements MessageTarget {
   readonly #batchSizeMax: number
   readonly #log: LimitedLogger
   readonly #dispatcher: Dispatcher
+  readonly #batchWait: BatchWait | undefined
   /** Calls in the listener, in any order. */
   readonly #calls: Call[] = []
   readonly #slots = new WorkInProgress()
@@ -120,17 +122,21 @@ export class Consumption implements MessageTarget {
     this.#log = new LimitedLogger(logger)
     // Not at once: the next pull is sent first, so that the broker works while the listener does.
     this.#dispatcher = new Dispatcher(() => this.#pumpLater(), pauses, postpone !== undefined)
+    if (options.config.batchWaitMs > 0)
+      this.#batchWait = new BatchWait(options.config, this.#dispatcher)
     const checkMs = Math.min(CHECK_MS, consumeTimeoutMs)
     this.#lateTimer = setInterval(() => this.#endLateCalls(), checkMs).unref()
   }
 
   add(source: ConsumeSource, messages: readonly PulledMessage[]): void {
+    this.#batchWait?.noteArrival(source, messages)
     this.#dispatcher.add(source, messages)
   }
 
   finish(source: ConsumeSource): Promise<void> | undefined {
     const key = queueKey(source.queue)
     this.#dispatcher.finish(source)
+    this.#batchWait?.wake(source)
     if (!this.#isOrderly) source.processQueue.drop()
     for (const { context } of this.#calls.filter(({ inbox }) => inbox.source === source)) {
       context.abort(new ClientError('CLIENT_QUEUE_NOT_ASSIGNED', `the consumer has lost ${key}`))
@@ -184,7 +190,9 @@ export class Consumption implements MessageTarget {
       if (this.#options.pauses.has(inbox.topic)) {
         const taken = inbox.take(1)
         void this.#returnInTurn(inbox.source, () => this.#postpone(inbox, taken))
-      } else if (!this.#isOrderly || this.#acquire(inbox)) this.#start(inbox)
+      } else if (this.#batchWait?.holds(inbox, this.#nowMs) !== true) {
+        if (!this.#isOrderly || this.#acquire(inbox)) this.#start(inbox)
+      }
     }
     this.#isPumping = false
   }
@@ -268,7 +276,7 @@ export class Consumption implements MessageTarget {
   }
 
   #conclude(call: Call, outcome: ListenerOutcome, endedMs: number): void {
-    const { context, index, inbox, messages } = call
+    const { context, index, inbox } = call
     if (index < 0) return
     const last = this.#calls.pop()!
     if (last !== call) {
@@ -277,6 +285,8 @@ export class Consumption implements MessageTarget {
     }
     call.index = -1
     const isSuccess = isDone(outcome)
+    const messages = failedOf(outcome) ?? call.messages
+    if (messages !== call.messages) this.#completeOthers(call, messages, endedMs)
     this.counters.record(messages.length, isSuccess, endedMs - call.startedMs)
     const isManual = this.#isOrderly && (!context.autoCommit || inbox.uncommitted.length > 0)
     if (inbox.source.processQueue.isDropped || (!isSuccess && context.isInterrupted)) {
@@ -289,9 +299,19 @@ export class Consumption implements MessageTarget {
     } else if (this.#isOrderly) {
       void this.#settleInOrder(call, outcome).finally(() => this.#release(inbox, performance.now()))
     } else {
-      this.#retry(call, endedMs)
+      this.#retry({ ...call, messages }, endedMs)
       this.#release(inbox, endedMs)
     }
+  }
+
+  #completeOthers(
+    { inbox: { source }, messages }: Call,
+    failed: readonly PulledMessage[],
+    nowMs: number,
+  ): void {
+    const consumed = [...new Set(messages).difference(new Set(failed))]
+    this.counters.succeededCount += consumed.length
+    if (!source.processQueue.isDropped) source.complete(consumed, nowMs)
   }
 
   #release(inbox: Inbox, nowMs: number): void {

@@ -1,14 +1,23 @@
 import { Fifo } from '../instance/fifo.ts'
+import type { ReceivedMessage } from '../message/message.ts'
 import { type MessageQueue, queueKey } from '../message/message-queue.ts'
 import type { PulledMessage } from '../message/pulled-messages.ts'
 import { isRetryTopic } from '../message/resource-name.ts'
 import type { ProcessQueue } from './process-queue.ts'
 import type { QueuePauses } from './queue-pauses.ts'
 
+/** The messages that share the limits of flow control. */
+export interface Flow {
+  /** Whether no more arrive until some are consumed. */
+  readonly isFull: boolean
+}
+
 /** An assigned queue, or the messages of one pop from a queue. */
 export interface ConsumeSource {
   readonly queue: MessageQueue
   readonly processQueue: ProcessQueue
+  /** For popped messages, which count for its limits instead of those of `processQueue`. */
+  readonly feed?: Flow
   /** Whether even a retry queue has only one topic, so that its pause holds up no other. */
   readonly hasOneTopic?: boolean
   /** Removes consumed messages from `processQueue`, and advances the offset to commit. `nowMs` is
@@ -52,12 +61,19 @@ export class Inbox {
     this.queueKey = queueKey(source.queue)
   }
 
-  /** Removes the first message, and up to `countMax` in all. An unreadable one comes alone. */
-  take(countMax: number): readonly PulledMessage[] {
+  /**
+   * Removes the first message, and up to `countMax` in all. An unreadable one comes alone.
+   * @param isBeyond true for a later message that has to stay
+   */
+  take(
+    countMax: number,
+    isBeyond?: (message: ReceivedMessage) => boolean,
+  ): readonly PulledMessage[] {
     const { waiting } = this
     const taken = [waiting.shift()!]
     if (taken[0]!.failure !== undefined) return taken
     while (taken.length < countMax && waiting.size > 0 && waiting.first!.failure === undefined) {
+      if (isBeyond?.(waiting.first!.message)) break
       taken.push(waiting.shift()!)
     }
     return taken

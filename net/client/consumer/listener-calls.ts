@@ -14,7 +14,14 @@ import type { PulledMessage } from '../message/pulled-messages.ts'
 import type { ConsumeStats } from './consume-stats.ts'
 import { ListenerContext } from './listener-context.ts'
 import type { ListenerLog } from './listener-log.ts'
-import { isDone, type ListenerOutcome, returnOf } from './listener-outcome.ts'
+import {
+  failedOf,
+  failureTest,
+  isDone,
+  isPartialFailure,
+  type ListenerOutcome,
+  returnOf,
+} from './listener-outcome.ts'
 import type { MessageListener } from './push-options.ts'
 
 /** Options of {@link ListenerCalls}. */
@@ -150,7 +157,7 @@ export class ListenerCalls {
       const result: unknown = CONSUME_CHANNEL.hasSubscribers
         ? this.#traced(received, call.context)
         : this.#options.onMessage(received, call.context)
-      outcome = this.#outcomeOf(isThenable(result) ? await result : result)
+      outcome = this.#outcomeOf(isThenable(result) ? await result : result, call.messages)
     } catch (error) {
       outcome = { kind: 'failed', error }
     }
@@ -173,13 +180,17 @@ export class ListenerCalls {
 
   /** Updates the statistics, logs a failure, and tells the hooks and the caller. */
   #end(call: ListenerCall, hooked: HookedCall | undefined, outcome: ListenerOutcome): void {
-    const { context, isRetried, messages } = call
+    const { context, isRetried } = call
     const { consumeTimeoutMs, hooks, listenerLog, stats } = this.#options
     if (this.#waiters.size > 0) this.#wakeWaiters()
     const endedMs = performance.now()
     const ms = endedMs - (hooked?.startedMs ?? call.startedMs)
     const isSuccess = isDone(outcome)
-    stats.recordCall(messages[0]!.message.queue.topic, messages.length, ms, isSuccess, endedMs)
+    const messages = failedOf(outcome) ?? call.messages
+    const { topic } = messages[0]!.message.queue
+    stats.recordCall(topic, messages.length, ms, isSuccess, endedMs)
+    if (messages !== call.messages)
+      stats.recordConsumed(topic, call.messages.length - messages.length, endedMs)
     if (!isSuccess && isRetried && !context.isInterrupted)
       listenerLog.note(messages, context, outcome)
     if (hooked === undefined) {
@@ -199,11 +210,18 @@ export class ListenerCalls {
     }
   }
 
-  #outcomeOf(result: unknown): ListenerOutcome {
+  #outcomeOf(result: unknown, messages: readonly PulledMessage[]): ListenerOutcome {
     if (result === 'success') return SUCCESS
     const isOrderlyResult = result === 'commit' || result === 'rollback'
     if (result === 'later' || (isOrderlyResult && this.#options.isOrderly)) return { kind: result }
-    return { kind: 'nothing', returned: result }
+    if (this.#options.isOrderly || !isPartialFailure(result))
+      return { kind: 'nothing', returned: result }
+    const hasFailed = failureTest(
+      result,
+      messages.map(({ message }) => message),
+    )
+    const failed = messages.filter(({ message }) => hasFailed(message))
+    return failed.length === 0 ? SUCCESS : { kind: 'later', failed }
   }
 }
 

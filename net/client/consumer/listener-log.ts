@@ -39,7 +39,8 @@ export class ListenerLog {
     const fault = this.#faultOf(outcome)
     const dead = messages.filter((pulled) => this.#isLast(pulled, context))
     if (dead.length > 0) {
-      const why = fault ?? "the listener returned 'later'"
+      const why =
+        fault ?? `the listener returned ${'failed' in outcome ? 'it as failed' : "'later'"}`
       const end = this.#options.isBroadcast ? 'it is not delivered again' : 'now a dead letter'
       this.#log.warn(`dead ${topicOf(dead)}`, `${this.#nameOf(dead)}: ${why}; ${end}`)
     } else if (fault !== undefined) {

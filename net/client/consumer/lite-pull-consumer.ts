@@ -75,6 +75,7 @@ export class LitePullConsumer
   readonly #counters = new ClientCounters()
   readonly #hooks: ConsumeHooks
   #mode: 'none' | 'subscribe' | 'assign' = 'none'
+  #isBeyond: ((message: ReceivedMessage) => boolean) | undefined
 
   private constructor(config: LitePullConsumerConfig, pullCounts: PullCounts) {
     super()
@@ -283,6 +284,16 @@ export class LitePullConsumer
     for (const queue of this.#wrappedAll(queues)) this.#member.queues.pauses.resume(queueKey(queue))
   }
 
+  /** @internal Ends each queue before its first message for which `isBeyond` is true. */
+  stopAt(isBeyond: (message: ReceivedMessage) => boolean): void {
+    this.#isBeyond = isBeyond
+  }
+
+  /** @internal All messages before it are polled, filtered or gone; undefined unless assigned. */
+  positionOf(queue: MessageQueue): number | undefined {
+    return this.#member.queues.sinkOf(this.#wrapped(queue))?.position
+  }
+
   protected override async drain(): Promise<void> {
     this.#wakePollers()
     await this.#member.stopPulling()
@@ -329,13 +340,15 @@ export class LitePullConsumer
     return this.hold.during(() => retryWhileAway(this.#config.requestTimeoutMs, call))
   }
 
-  /** Blocks the inboxes whose queue has a seek in progress. */
+  /** Blocks the inboxes whose queue has a seek in progress, or has come to its stop. */
   #nextInbox(): Inbox | undefined {
     for (;;) {
       const inbox = this.#dispatcher.rotate()
-      const seek = inbox && this.#member.queues.pauses.seeks.get(inbox.queueKey)
-      if (seek === undefined) return inbox
-      void seek.then(this.#dispatcher.block(inbox!))
+      if (inbox === undefined) return undefined
+      const seek = this.#member.queues.pauses.seeks.get(inbox.queueKey)
+      if (seek !== undefined) void seek.then(this.#dispatcher.block(inbox))
+      else if (this.#isBeyond?.(inbox.waiting.first!.message)) this.#dispatcher.block(inbox)
+      else return inbox
     }
   }
 
@@ -343,7 +356,7 @@ export class LitePullConsumer
   #take(inbox: Inbox, countMax: number): readonly ReceivedMessage[] {
     const { failure } = inbox.waiting.first!
     if (failure !== undefined) throw failure
-    const taken = inbox.take(countMax)
+    const taken = inbox.take(countMax, this.#isBeyond)
     const messages = taken.map(({ message }) => unwrapMessage(this.#config.namespace, message))
     inbox.source.complete(taken)
     this.#counters.succeededCount += messages.length

@@ -54,6 +54,11 @@ export class PopFeed {
     return this.#options.source
   }
 
+  /** Whether the next pop has to wait for room. */
+  get isFull(): boolean {
+    return !this.#options.hasRoom(this) || this.#freeBytes <= 0
+  }
+
   /** Lets the feed check its room again. */
   wake(): void {
     this.#room?.resolve()
@@ -68,11 +73,11 @@ export class PopFeed {
 
   /** Never rejects. */
   async #run(): Promise<void> {
-    const { hasRoom, resumed } = this.#options
+    const { resumed } = this.#options
     for (let waitMs = 0; ;) {
       await resumed()
       if (this.#isStopped) return
-      if (hasRoom(this) && this.#freeBytes > 0) {
+      if (!this.isFull) {
         const step = this.#step(waitMs)
         this.lastPop = step
         if (waitMs === 0) this.#promptPop = step

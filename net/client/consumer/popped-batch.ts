@@ -5,7 +5,7 @@ import type { ConsumeSource } from './dispatcher.ts'
 import type { PopFeed } from './pop-feed.ts'
 import { ProcessQueue, type QueueLimits } from './process-queue.ts'
 
-/** A batch never grows. Its feed has the limits. */
+/** The feed of a batch has the limits. */
 const NO_LIMITS: QueueLimits = {
   countMax: Number.MAX_SAFE_INTEGER,
   bytesMax: Number.MAX_SAFE_INTEGER,
@@ -27,7 +27,7 @@ interface Head {
   readonly hasFailed: boolean
 }
 
-/** The messages of one queue and one pop, until the listener has consumed them. */
+/** Messages of one queue from one pop, or several with `batchWaitMs`, until they are consumed. */
 export class PoppedBatch implements ConsumeSource {
   readonly queue: MessageQueue
   readonly key: string
@@ -49,8 +49,14 @@ export class PoppedBatch implements ConsumeSource {
     this.key = queueKey(message.queue)
     this.#owner = owner
     this.processQueue = new ProcessQueue(queueOffset, () => NO_LIMITS)
+    this.add(messages)
+  }
+
+  /** `messages` have rising offsets, from `processQueue.nextOffset` on. */
+  add(messages: readonly PoppedMessage[]): void {
+    const { feed, processQueue } = this
     const all = messages.map(({ pulled }) => pulled)
-    this.processQueue.put(all, queueOffset)
+    processQueue.put(all, processQueue.nextOffset)
     for (const popped of messages) {
       this.#held.set(popped.pulled.queueOffset, popped)
       feed.heldCount += 1

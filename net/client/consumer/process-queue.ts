@@ -73,6 +73,11 @@ export class ProcessQueue {
     return this.#isDropped
   }
 
+  /** Whether the next pull has to wait for room. */
+  get isFull(): boolean {
+    return !this.#isBelowLimits()
+  }
+
   /** Number of messages that are not done. */
   get count(): number {
     return this.#count

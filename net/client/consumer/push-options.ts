@@ -6,6 +6,7 @@ import {
   invalidOption,
   requireInteger,
   requirePositive,
+  TIMEOUT_MS_MAX,
 } from '../instance/option-merge.ts'
 import type { ReceivedMessage } from '../message/message.ts'
 import type { MessageQueue } from '../message/message-queue.ts'
@@ -22,7 +23,8 @@ import { checkPopConfig, LITE_DEFAULTS, type LiteOptions, withLiteTopics } from 
 
 /**
  * Result of a listener. `'success'`: the messages count as consumed. `'later'`: they are delivered
- * again later.
+ * again later. `{ failed }` means `'later'` for these messages of the call, and `'success'` for the
+ * others; with `consumeMode: 'orderly'` it is invalid.
  *
  * With `consumeMode: 'orderly'`, a listener can set `context.autoCommit` to false. `'success'` then
  * leaves the messages uncommitted; `'commit'` commits them with all uncommitted ones before, and
@@ -30,7 +32,8 @@ import { checkPopConfig, LITE_DEFAULTS, type LiteOptions, withLiteTopics } from 
  * `'success'`; without `consumeMode: 'orderly'`, both mean `'later'`. RocketMQ:
  * `ConsumeOrderlyStatus`.
  */
-export type ConsumeResult = 'success' | 'later' | 'commit' | 'rollback'
+export type ConsumeResult =
+  'success' | 'later' | 'commit' | 'rollback' | { readonly failed: readonly ReceivedMessage[] }
 
 /** Second argument of a listener, whose fields it may set in each call. */
 export interface ConsumeContext {
@@ -103,6 +106,9 @@ export interface PushConsumerOptions extends ConsumerOptions, LiteOptions {
   /** Largest number of messages in one call of the listener.
    *  @default 1 (RocketMQ `consumeMessageBatchMaxSize`) */
   readonly batchSizeMax?: number | undefined
+  /** Longest time that a message waits for its queue to fill a batch, in milliseconds. Not for
+   *  orderly POP and lite topics. @default 0 */
+  readonly batchWaitMs?: number | undefined
   /** Largest number of messages in one pull. Unless it is set, pulls grow beyond the default while
    *  the consumer lags, up to half of `queueCountMax`. Brokers have a limit of their own.
    *  @default 32 (RocketMQ `pullBatchSize`) */
@@ -146,6 +152,7 @@ export const PUSH_CONSUMER_DEFAULTS = Object.freeze({
   lockIntervalMs: 20_000,
   consumeConcurrency: 20,
   batchSizeMax: 1,
+  batchWaitMs: 0,
   pullCountMax: 32,
   pullBytesMax: 256 * KIB,
   queueSpanMax: 2_000,
@@ -225,9 +232,22 @@ export function parsePushConsumerOptions(options: PushConsumerOptions): PushCons
   if (requestMode === 'pop') checkPopConfig(config)
   else if (requestMode !== 'pull') throw invalidOption('requestMode', requestMode)
   if (!CONSUME_MODES.has(consumeMode)) throw invalidOption('consumeMode', consumeMode)
+  checkBatchWait(config)
   requireInteger(config, 'suspendMs', SUSPEND_MS_MIN, SUSPEND_MS_MAX)
   requireInteger(config, 'reconsumeTimesMax', -1, RECONSUME_TIMES_UNLIMITED)
   requireInteger(config, 'closeTimeoutMs', 0)
   if (typeof config.onMessage !== 'function') throw invalidOption('onMessage', config.onMessage)
   return config
+}
+
+/** Rejects a wait that could not fill any batch. */
+function checkBatchWait(config: PushConsumerConfig): void {
+  const { batchSizeMax, batchWaitMs, consumeMode, requestMode } = config
+  requireInteger(config, 'batchWaitMs', 0, TIMEOUT_MS_MAX)
+  if (batchWaitMs === 0) return
+  if (batchSizeMax === 1)
+    throw invalidOption('batchWaitMs', batchWaitMs, '0 unless batchSizeMax is above 1')
+  if (consumeMode !== 'orderly' || requestMode !== 'pop') return
+  const why = 'a broker sends no more until the popped messages are consumed'
+  throw invalidOption('batchWaitMs', batchWaitMs, `0 with orderly POP or lite topics: ${why}`)
 }

@@ -43,6 +43,8 @@ export class PushPopping {
   readonly #batches = new Set<PoppedBatch>()
   /** The same by `queueKey`, if they are orderly: such a queue has one batch in flight. */
   readonly #ordered = new Map<string, PoppedBatch>()
+  /** With `batchWaitMs`, the batch of each queue that later pops add to. */
+  readonly #growing = new Map<string, PoppedBatch>()
   readonly #owner: BatchOwner
   /** Requests that a close waits for. */
   readonly #requests = new WorkInProgress()
@@ -219,7 +221,7 @@ export class PushPopping {
   }
 
   #add(feed: PopFeed, messages: readonly PoppedMessage[]): void {
-    const batch = new PoppedBatch(feed, messages, this.#owner)
+    const batch = this.#batchWith(feed, messages)
     if (this.#context.isOrderly) {
       // After a failover, a second batch may repeat the one in flight.
       const repeated = this.#ordered.get(batch.key)
@@ -231,6 +233,20 @@ export class PushPopping {
     // It waits for the call of an earlier batch, and is stuck if that one is.
     if (this.#consumption.isBusy(batch.queue)) batch.onCall(all.slice(0, 1), performance.now())
     this.#consumption.add(batch, all)
+  }
+
+  /** A call of the listener has messages of one batch, so a call that waits needs that to grow. */
+  #batchWith(feed: PopFeed, messages: readonly PoppedMessage[]): PoppedBatch {
+    if (this.#config.batchWaitMs === 0) return new PoppedBatch(feed, messages, this.#owner)
+    const { message, queueOffset } = messages[0]!.pulled
+    const known = this.#growing.get(queueKey(message.queue))
+    if (known?.feed === feed && known.processQueue.nextOffset <= queueOffset) {
+      known.add(messages)
+      return known
+    }
+    const batch = new PoppedBatch(feed, messages, this.#owner)
+    this.#growing.set(batch.key, batch)
+    return batch
   }
 
   #acknowledge(batch: PoppedBatch, messages: readonly PoppedMessage[]): void {
@@ -271,6 +287,7 @@ export class PushPopping {
   #forget(batch: PoppedBatch): readonly PoppedMessage[] {
     this.#batches.delete(batch)
     if (this.#ordered.get(batch.key) === batch) this.#ordered.delete(batch.key)
+    if (this.#growing.get(batch.key) === batch) this.#growing.delete(batch.key)
     batch.processQueue.drop()
     void this.#consumption.finish(batch)
     return batch.take(batch.held.map(({ pulled }) => pulled))

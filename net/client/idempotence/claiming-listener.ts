@@ -1,4 +1,5 @@
 import type { Logger } from '../../../engine/base/logger.ts'
+import { failureTest, isPartialFailure } from '../consumer/listener-outcome.ts'
 import type { MessageListener } from '../consumer/push-options.ts'
 import type { ReceivedMessage } from '../message/message.ts'
 import type { ClaimStore } from './claim-store.ts'
@@ -25,7 +26,7 @@ export function claimingListener(
   return async (messages, context) => {
     const firsts = firstOfEachKey(messages, options.keyOf)
     const claims = new HeldClaims(options)
-    let isDone = false
+    let isDone = (_key: string): boolean => false
     try {
       const fresh: ReceivedMessage[] = []
       for (const [key, message] of firsts) {
@@ -38,7 +39,9 @@ export function claimingListener(
       }
       if (fresh.length === 0) return 'success'
       const result = await listener(fresh, context, undefined)
-      isDone = isConsumed(result, context)
+      const isAllDone = isConsumed(result, context)
+      const hasFailed = isPartialFailure(result) ? failureTest(result, fresh) : () => !isAllDone
+      isDone = (key) => !hasFailed(firsts.get(key)!)
       return result
     } finally {
       await claims.settle(isDone)

@@ -51,16 +51,16 @@ export class HeldClaims {
     return state
   }
 
-  /** Marks the keys as done, or frees them. Never rejects: the work is over, and a claim that stays
+  /** Marks each key as done, or frees it. Never rejects: the work is over, and a claim that stays
    *  ends by itself. */
-  async settle(isDone: boolean): Promise<void> {
+  async settle(isDone: (key: string) => boolean): Promise<void> {
     clearInterval(this.#timer)
     // An extension that arrived later would claim a free key again.
     await this.#extending
     const { store } = this.#options
     const settled = [...this.#keys].map((key) =>
-      this.#logged(isDone ? 'mark as done' : 'free', key, async () => {
-        await store.settle(key, this.#owner, isDone)
+      this.#logged(isDone(key) ? 'mark as done' : 'free', key, async () => {
+        await store.settle(key, this.#owner, isDone(key))
       }),
     )
     await Promise.all(settled)

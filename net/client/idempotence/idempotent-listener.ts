@@ -3,8 +3,8 @@ import type { ReceivedMessage } from '../message/message.ts'
 
 /**
  * Listener for {@link idempotent}. With a {@link TransactionStore} it gets the transaction, in
- * which it must do its work. It returns `'success'` or `'later'`, and leaves `context.autoCommit`
- * true.
+ * which it must do its work. It leaves `context.autoCommit` true. If it fails single messages, the
+ * transaction is rolled back, and repeated with the others.
  */
 export type IdempotentListener<Transaction = undefined> = (
   messages: readonly ReceivedMessage[],

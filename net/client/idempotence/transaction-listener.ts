@@ -1,3 +1,4 @@
+import { failureTest, isPartialFailure } from '../consumer/listener-outcome.ts'
 import type { ConsumeResult, MessageListener } from '../consumer/push-options.ts'
 import type { ReceivedMessage } from '../message/message.ts'
 import type { IdempotentListener } from './idempotent-listener.ts'
@@ -10,8 +11,32 @@ export interface TransactionListenerOptions<Transaction> extends MessageKeys {
   readonly store: TransactionStore<Transaction>
 }
 
-/** Calls a listener in the transaction that inserts the keys of its messages. */
+/**
+ * Calls a listener in the transaction that inserts the keys of its messages. When it fails single
+ * ones, their keys must not stay, so the transaction is rolled back and repeated with the others.
+ */
 export function transactionListener<Transaction>(
+  listener: IdempotentListener<Transaction>,
+  options: TransactionListenerOptions<Transaction>,
+): MessageListener {
+  const attempt = allOrNothing(listener, options)
+  return async (messages, context) => {
+    const failed: ReceivedMessage[] = []
+    for (let left = messages; left.length > 0;) {
+      const result = await attempt(left, context)
+      const isDone = isConsumed(result, context)
+      if (isDone && failed.length > 0) break
+      if (isDone || !isPartialFailure(result)) return result
+      const failing = left.filter(failureTest(result, left))
+      const keys = new Set(failing.map(options.keyOf))
+      failed.push(...failing)
+      left = left.filter((message) => !keys.has(options.keyOf(message)))
+    }
+    return { failed }
+  }
+}
+
+function allOrNothing<Transaction>(
   listener: IdempotentListener<Transaction>,
   { keyOf, legacyKeyOf, store }: TransactionListenerOptions<Transaction>,
 ): MessageListener {

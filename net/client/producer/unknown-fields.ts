@@ -82,6 +82,7 @@ const CLIENT_FIELDS = {
   lockIntervalMs: true,
   consumeConcurrency: true,
   batchSizeMax: true,
+  batchWaitMs: true,
   pullCountMax: true,
   pullIntervalMs: true,
   pullBytesMax: true,

@@ -6,6 +6,8 @@
  *
  * With these keys as texts, it is ordinary JSON, which takes a quarter of the time.
  */
+
+import { progressOf } from '../../client/admin/groups.ts'
 import type {
   AdminClient,
   BrokerAddress,
@@ -13,9 +15,12 @@ import type {
   QueueLoss,
   QueueProgress,
 } from '../../client/admin/index.ts'
+import { readAnswer } from '../../client/instance/remote-failure.ts'
 import { GetConsumeStatsInBrokerRequestHeader } from '../../protocol/consume-progress.ts'
 import { encodeHeaderFields } from '../../protocol/header-table.ts'
+import { decodeBody } from '../../protocol/json-shape.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
+import { ConsumeStats, GetConsumeStatsRequestHeader } from '../../protocol/topic-stats.ts'
 
 export interface BrokerGroup {
   readonly group: string
@@ -53,6 +58,23 @@ export async function groupsOn(
   const extFields = encodeHeaderFields(GetConsumeStatsInBrokerRequestHeader, { isOrder: false })
   const { body } = await admin.ask(broker, RequestCode.GET_BROKER_CONSUME_STATS, { extFields })
   return groupsIn(body.toString()) ?? admin.groups.progressOn(broker)
+}
+
+/**
+ * Reads one group, which needs no permission for the cluster.
+ * @throws {ClientError} as any request
+ */
+export async function groupOn(
+  admin: AdminClient,
+  broker: BrokerAddress,
+  group: string,
+): Promise<BrokerGroup> {
+  const extFields = encodeHeaderFields(GetConsumeStatsRequestHeader, { consumerGroup: group })
+  const { body } = await admin.ask(broker, RequestCode.GET_CONSUME_STATS, { extFields })
+  return progressOf(
+    group,
+    readAnswer(broker.address, () => decodeBody(ConsumeStats, body)),
+  )
 }
 
 /** Undefined when the text is not as expected. */

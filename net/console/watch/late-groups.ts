@@ -3,9 +3,8 @@
 
 import { systemClock } from '../../../engine/base/real-timers.ts'
 import { isRefusal } from '../../client/admin/admin-calls.ts'
-import { consumeTimes, groupConfig } from '../../client/admin/group-requests.ts'
+import { groupConfig } from '../../client/admin/group-requests.ts'
 import type { AdminClient, BrokerAddress, RateLimitStatus } from '../../client/admin/index.ts'
-import type { QueueTimeSpan } from '../../protocol/consume-progress.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
 import { PERMISSION } from '../../protocol/topic-route.ts'
 import { KEEPS_UP_MS } from '../text/duration.ts'
@@ -14,6 +13,7 @@ import { consumeLimits, delayingLimit } from './consume-limits.ts'
 import { groupMembers } from './group-members.ts'
 import { type GroupPart, type GroupTrack, partsOf } from './group-track.ts'
 import { inspectionOf, isSame } from './inspection.ts'
+import { confirmAges } from './message-ages.ts'
 import type { QueueTrack } from './queue-track.ts'
 
 /** Questions about the age of messages in one look, and how long an answer is good for. */
@@ -143,27 +143,11 @@ export class LateGroups {
     const broker = this.#brokerOf(brokerName)
     if (broker === undefined) return undefined
     try {
-      const times = await consumeTimes(this.#admin, broker, group.name, topic)
-      for (const time of times) {
-        const nowMs = systemClock()
-        group.queueLike(time.messageQueue)?.confirm(waitingMs(time, nowMs), nowMs)
-      }
-      // Brokers report the time since 1970 for a message that no longer exists.
-      if (times.some(({ delayTime }) => delayTime > systemClock() / 2)) {
-        await this.#skipExpired(group, topic)
-      }
+      await confirmAges(this.#admin, broker, group, topic)
       return undefined
     } catch (error) {
       // A broker that does not answer is a finding of its own. The next turn asks again.
       return error
-    }
-  }
-
-  async #skipExpired(group: GroupTrack, topic: string): Promise<void> {
-    const { queues } = await this.#admin.topics.status(topic)
-    for (const queue of queues) {
-      const track = group.queueLike(queue)
-      if (track !== undefined) track.firstOffset = queue.minOffset
     }
   }
 
@@ -232,15 +216,4 @@ export class LateGroups {
       readQueueCount: topic?.readQueueNums,
     }
   }
-}
-
-/**
- * The age of the next message. For a group without an offset, brokers answer the time since 1970,
- * so the first message of the queue is the limit.
- */
-export function waitingMs(
-  { delayTime, minTimeStamp }: Pick<QueueTimeSpan, 'delayTime' | 'minTimeStamp'>,
-  nowMs: number,
-): number {
-  return minTimeStamp > 0 ? Math.min(delayTime, Math.max(0, nowMs - minTimeStamp)) : delayTime
 }

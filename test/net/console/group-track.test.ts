@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { GroupTrack } from '../../../net/console/watch/group-track.ts'
-import { waitingMs } from '../../../net/console/watch/late-groups.ts'
+import { waitingMs } from '../../../net/console/watch/message-ages.ts'
 
 const START_MS = 1_800_000_000_000
 const HOUR_MS = 3_600_000

@@ -1,6 +1,15 @@
+import { describeError } from '../../../../engine/base/errors.ts'
 import { systemClock } from '../../../../engine/base/real-timers.ts'
-import type { AdminClient, OffsetReset, ResetQueue } from '../../../client/admin/index.ts'
+import { isRefusal } from '../../../client/admin/admin-calls.ts'
+import {
+  type AdminClient,
+  ClientError,
+  type OffsetReset,
+  type ResetQueue,
+} from '../../../client/admin/index.ts'
 import { offsetAtTime } from '../../../client/admin/queue-positions.ts'
+import { shellWord } from '../../../console/text/shell-word.ts'
+import { ResponseCode } from '../../../protocol/response-code.ts'
 import { format } from '../java-format.ts'
 import { optional, required, subcommand, type ValueKind } from '../subcommand.ts'
 import { UsageError } from '../usage-error.ts'
@@ -57,12 +66,12 @@ export const offsetCommands = [
     ): Promise<SetQueue | readonly ResetQueue[]> => {
       if (broker !== undefined && queueId !== undefined) {
         const queue = { ...reset, broker, queueId, offset }
-        return setQueue(admin, queue, time)
+        return inGroup(admin, reset, setQueue(admin, queue, time))
       }
       if ((broker ?? queueId ?? offset) !== undefined) {
         throw new UsageError('a single queue needs both -b, --broker and -q, --queue')
       }
-      return admin.offsets.reset({ ...reset, timestampMs: timeOf(time) })
+      return inGroup(admin, reset, admin.offsets.reset({ ...reset, timestampMs: timeOf(time) }))
     },
     text: (value, { group, isForced = true, time, topic }) => {
       const times = time && `timestamp(string)[${time.text}], timestamp(long)[${time.timestampMs}]`
@@ -86,7 +95,8 @@ export const offsetCommands = [
     name: 'skipAccumulatedMessage',
     about: 'Skips the backlog of a group: resets its offsets to the latest.',
     options: RESET_OPTIONS,
-    ask: (admin, reset) => admin.offsets.reset({ ...reset, timestampMs: END_MS }),
+    ask: (admin, reset) =>
+      inGroup(admin, reset, admin.offsets.reset({ ...reset, timestampMs: END_MS })),
     text: (queues) => (isOffline(queues) ? offlineTable(queues, '#rollbackOffset') : table(queues)),
   }),
   subcommand({
@@ -98,12 +108,37 @@ export const offsetCommands = [
       topic: required('t', 'topic', 'name of the topic', TOPIC),
       isOffline: optional('o', 'offline', 'has no effect', TEXT),
     },
-    ask: (admin, { source, target, topic }) => admin.offsets.clone(source, target, topic),
+    ask: (admin, { source, target, topic }) =>
+      inGroup(admin, { group: target, topic }, admin.offsets.clone(source, target, topic)),
     text: (_, { source, target, topic }) => [
       `clone group offset success. srcGroup[${source}], destGroup=[${target}], topic[${topic}]`,
     ],
   }),
 ]
+
+/**
+ * Names the command that creates a missing group. A reset does not create it: after a typing
+ * mistake, it would seem to succeed, and the offsets of that group would hold back retention.
+ */
+async function inGroup<T>(
+  admin: AdminClient,
+  { group, place, topic }: Pick<OffsetReset, 'group' | 'place' | 'topic'>,
+  change: Promise<T>,
+): Promise<T> {
+  try {
+    return await change
+  } catch (error) {
+    if (!isRefusal(error, ResponseCode.SUBSCRIPTION_GROUP_NOT_EXIST)) throw error
+    const { brokerDatas } = await admin.topics.route(place ?? topic)
+    const names = shellWord(admin.nameServers.addresses.join(';'))
+    const commands = [...new Set(brokerDatas.map(({ cluster }) => cluster))].map(
+      (cluster) =>
+        `agena admin updateSubGroup -n ${names} -c ${shellWord(cluster)} -g ${shellWord(group)}`,
+    )
+    const advice = `if it is new, run "${commands.join(' && ')}" and repeat this`
+    throw new ClientError('CLIENT_REQUEST_REFUSED', `${describeError(error)}: ${advice}`)
+  }
+}
 
 async function setQueue(
   admin: AdminClient,

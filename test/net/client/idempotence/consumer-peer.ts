@@ -77,7 +77,7 @@ await PushConsumer.start({
     const result = await wrapped(messages, context)
     // Until this function returns, no offset is committed.
     await reach('after')
-    console.log(`result ${result}`)
+    console.log('result', result)
     return result
   },
 })

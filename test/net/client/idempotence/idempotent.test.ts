@@ -98,6 +98,17 @@ describe.each([
     ])
   })
 
+  test('only the messages that the listener has failed come again', async () => {
+    const wrapped = wrap()
+    results = [{ failed: [received('b')] }]
+    expect(await deliver(wrapped, 'a', 'b', 'c')).toMatchObject({ failed: [{ messageId: 'b' }] })
+    calls = []
+    results = [{ failed: [] }]
+    await deliver(wrapped, 'a', 'b', 'c')
+    await deliver(wrapped, 'a', 'b', 'c')
+    expect(calls).toEqual([['b']])
+  })
+
   test.each<ConsumeResult>(['commit', 'rollback'])('refuses the result %s', async (result) => {
     const wrapped = wrap()
     results = [result]

@@ -91,7 +91,7 @@ describe.skipIf(REDIS_MISSING !== '')(`with Redis${REDIS_MISSING}`, () => {
     await expect(deliver(wrapped, 'second')).rejects.toThrow(/retries|connection/i)
     expect(seen).toEqual(['first'])
     await server.start()
-    const tryBoth = async (): Promise<string> => {
+    const tryBoth = async () => {
       await deliver(wrapped, 'first')
       return deliver(wrapped, 'second')
     }
