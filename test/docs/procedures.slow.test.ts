@@ -172,9 +172,23 @@ test(
     await host.serve('agena standalone')
     await host.run([send('old'), consume, send('new')])
     const shown = await host.run(canary)
-    expect(shown).toMatch(/^new$.*Diff Total: 0/ms)
+    expect(shown).toMatch(/^new$.*^billing-canary +Orders +0 /ms)
     expect(shown).not.toMatch(/^old$/m)
     expect(await host.run(consume)).toBe('new')
+  }),
+)
+
+test(
+  'a recipe: one pipeline copies a topic to another cluster',
+  procedure({ places: ['recipes.md: Copying a topic'] }, async (host, copy) => {
+    const servers = { SOURCE: '127.0.0.1:9876', TARGET: '127.0.0.1:9886' }
+    await host.serve('agena standalone')
+    await host.serve('agena standalone --data target --namesrv-port 9886 --broker-port 10931')
+    await host.run(SEND)
+    await host.run(copy, servers)
+    expect(await host.run('agena consume -n "$TARGET" -t Orders --until end', servers)).toBe(
+      'hello',
+    )
   }),
 )
 
