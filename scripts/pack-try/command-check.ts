@@ -3,13 +3,12 @@ import { join } from 'node:path'
 import { freePort } from '../java/free-ports.ts'
 import { packageRoot } from '../package-root.ts'
 import { Child, run } from './child.ts'
+import { checkConsole } from './console-check.ts'
 import { checkGrpc } from './grpc-check.ts'
 
 const READY = /^agena ready namesrv=\S+:(\d+) broker=\S+:(\d+) data=(.+) pid=(\d+) in=[\d.]+ ms$/m
 const CONSOLE = /^console (http:\S+)$/m
 const GRPC = /gRPC clients connect to (\S+)$/m
-/** Of each folder that the package ships for the console, and of its libraries. */
-const CONSOLE_FILES = ['/', '/assets/sans.woff2', '/page/main.js', '/libraries/uplot.js']
 const READY_LIMIT_MS = 30_000
 /** Longest time from SIGTERM to the exit. */
 const STOP_LIMIT_MS = 5_000
@@ -33,11 +32,7 @@ export async function checkStandalone(folder: string): Promise<void> {
     if (place !== data) throw new Error(`stores in ${place}, not in ${data}`)
     if (namesrvPort === '0' || brokerPort === '0') throw new Error('prints port 0')
     const [, url = ''] = await child.waitFor(CONSOLE, READY_LIMIT_MS)
-    for (const path of CONSOLE_FILES) {
-      const response = await fetch(url + path)
-      if (response.status === 200) continue
-      throw new Error(`${path} of the console returns ${response.status}: ${await response.text()}`)
-    }
+    await checkConsole(url)
     const [, grpcAddress = ''] = await child.waitFor(GRPC, READY_LIMIT_MS)
     await checkGrpc(grpcAddress)
     process.kill(Number(pid), 'SIGTERM')

@@ -4,8 +4,9 @@ import { existsSync } from 'node:fs'
 import { mkdir, mkdtemp, readdir, rename, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { run } from '../../scripts/pack-try/child.ts'
-import { DOWNLOADS } from './host.ts'
+import { packageRoot } from '../../scripts/package-root.ts'
 
+const DOWNLOADS = join(packageRoot, '.cache/hosts')
 const KEYRING = '/usr/share/keyrings/debian-archive-keyring.gpg'
 
 /** Undefined on other systems, and before the first `apt-get update`. */

@@ -3,10 +3,7 @@ import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
 import { appendFileSync, closeSync, openSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { packageRoot } from '../../scripts/package-root.ts'
 
-/** For kernels and builds of Node. */
-export const DOWNLOADS = join(packageRoot, '.cache/hosts')
 const WAIT_MS_MAX = 420_000
 const POLL_MS = 50
 

@@ -7,6 +7,7 @@ import { basename, join } from 'node:path'
 import { run } from '../../scripts/pack-try/child.ts'
 import { debianKernel, debianMirror } from './debian-kernel.ts'
 import { type Host, Run, whyNot } from './host.ts'
+import { copyLibraries } from './libraries.ts'
 
 /** In the order of loading. The kernels have ext4 and NVMe built in. */
 const MODULES = { ext4: [], xfs: ['crc32c_generic', 'libcrc32c', 'xfs'] } as const
@@ -33,15 +34,11 @@ export async function linuxGuest(guest: Guest, project: string, folder: string):
     files.filter((path) => basename(path) === `${name}.ko`),
   )
   const root = join(folder, 'root')
-  for (const name of ['bin', 'data', 'dev', 'lib', 'proc', 'sys', 'tmp']) {
+  for (const name of ['bin', 'data', 'dev', 'proc', 'sys', 'tmp']) {
     await mkdir(join(root, name), { recursive: true })
   }
   const programs = [process.execPath, (await run('which', ['busybox'], folder)).trim()]
-  const libraries = await run('sh', ['-c', 'ldd "$@" || true', 'sh', ...programs], folder)
-  const paths = [...new Set(libraries.match(/\/\S+(?= \()/g))]
-  await run('cp', ['-L', '--parents', ...paths, root], folder)
-  // The guest has no ld.so.cache, by which this machine may find libraries in other folders.
-  await run('cp', ['-L', ...paths, join(root, 'lib')], folder)
+  await copyLibraries(programs, root)
   await run('cp', [...programs, ...modules, join(root, 'bin')], folder)
   await run('cp', ['-r', project, join(root, 'project')], folder)
   await writeFile(join(root, 'init'), initScript(guest, modules), { mode: 0o755 })
