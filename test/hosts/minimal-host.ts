@@ -19,7 +19,7 @@ mount --no-mtab --types proc none proc
 mount --no-mtab --types sysfs --read-only none sys
 mount --no-mtab --bind /dev/null dev/null
 mount --no-mtab --bind --read-only opt opt
-exec chroot --userspec=65534:65534 . /bin/env -i HOME=/tmp PATH=/usr/local/bin:/bin \\
+exec chroot --userspec=65534:65534 . /bin/env -i PATH=/usr/local/bin:/bin \\
   /bin/sh -c 'cd /tmp && exec "$@"' sh "$@"`
 
 export function whyNoMinimalHost(): string {

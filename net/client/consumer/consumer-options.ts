@@ -107,9 +107,9 @@ const LASTING_INSTANCE_NAME = 'DEFAULT'
 
 /** Adds the defaults that depend on the user and on other options. */
 export function consumerDefaultsFor<D extends object>(options: ConsumerOptions, defaults: D): D {
-  const computed = { ...defaults, offsetFolder: defaultOffsetFolder() }
-  if (options?.messageModel !== 'broadcasting') return computed
-  return { ...computed, instanceName: LASTING_INSTANCE_NAME }
+  if (options?.messageModel !== 'broadcasting') return { ...defaults, offsetFolder: '' }
+  const offsetFolder = options.offsetFolder ?? defaultOffsetFolder()
+  return { ...defaults, offsetFolder, instanceName: LASTING_INSTANCE_NAME }
 }
 
 /** Checks the options of every consumer. @throws {ClientError} `CLIENT_OPTION_INVALID` */

@@ -21,9 +21,17 @@ export interface LocalOffsetPlace {
 const FILE_NAME = 'offsets.json'
 const BACKUP_SUFFIX = '.bak'
 
-/** The folder in which Java's clients keep their offset files (LocalFileOffsetStore). */
+/**
+ * The folder in which Java's clients keep their offset files (LocalFileOffsetStore).
+ * @throws {ClientError} `CLIENT_OPTION_INVALID` for a user without a home, as in many containers
+ */
 export function defaultOffsetFolder(): string {
-  return join(homedir(), '.rocketmq_offsets')
+  try {
+    return join(homedir(), '.rocketmq_offsets')
+  } catch (cause) {
+    const message = 'this user has no home folder: a broadcasting consumer needs offsetFolder'
+    throw new ClientError('CLIENT_OPTION_INVALID', message, { cause })
+  }
 }
 
 /**

@@ -147,7 +147,7 @@ class SmallDisks {
     await findings.insist('disk-drains', async () => {
       const shortages = await Promise.all(group.members.map((one) => this.#shortageOf(one)))
       const shortage = shortages.find((text) => text !== undefined)
-      // A member that was away for the whole log begins anew, and keeps the old one for an operator.
+      // A member that was away for the whole log begins anew. An operator deletes the old one.
       const [, cuts] = /run rm (\S+\/cut-\*)/.exec(shortages.join()) ?? []
       if (cuts !== undefined) for (const path of globSync(cuts)) rmSync(path)
       const areInSync = await Promise.all(group.members.map((one) => group.isInSync(one)))

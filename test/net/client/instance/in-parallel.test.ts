@@ -25,7 +25,7 @@ test('one answer is enough, but not none', async () => {
   await expect(answersOfAny(['down', 'gone'], work)).rejects.toThrow('down')
 })
 
-test('a round of changes reports all that succeeded before its failure, and is the last', async () => {
+test('a round with a failure reports its other changes, and is the last', async () => {
   const items = Array.from({ length: 200 }, (_, at) => at)
   const [begun, reported]: [number[], number[]] = [[], []]
   const change = async (item: number) => {
