@@ -27,6 +27,7 @@ export interface LagArguments {
 }
 
 const WIDTH_MAX = 100
+const BROADCASTING = 'Broadcasting consumers keep their offsets themselves'
 
 /** @throws {AgenaError} `ADMIN_NOT_FOUND` for a name without offsets, and as any request */
 export async function printLags(options: LagArguments): Promise<void> {
@@ -44,7 +45,7 @@ function reportNone({ group, topic }: LagArguments): void {
   const who = group === undefined ? 'no group has' : `group ${group} has no`
   const text = `${who} offsets${topic === undefined ? '' : ` in ${topic}`} at the brokers`
   if (group === undefined && topic === undefined) printNote(text)
-  else throw new NotFoundError(`${text}: "agena lag" shows those that have`)
+  else throw new NotFoundError(`${text}: "agena lag" shows those that have. ${BROADCASTING}`)
 }
 
 class LagSurvey {

@@ -2,9 +2,12 @@
  * GET_DEAD_LETTERS and FINISH_DEAD_LETTERS, which RocketMQ does not have, and the properties of
  * dead letters. A letter is finished when it is resent, purged, or consumed from its topic.
  */
+import { PropertyName } from '../../engine/format/message-const.ts'
 import { optional, required } from './header-table.ts'
 import { boolean, int32, int64, list, object, type ShapeOf, text } from './json-shape.ts'
 import { OffsetRanges } from './offset-ranges.ts'
+import { poppedTopicOf } from './pop/retry-topics.ts'
+import { DEAD_LETTER_PREFIX } from './system-topics.ts'
 
 /** On a resend: the group that has to get it. Its broker finds the way, or rejects it. */
 export const RESENT_FOR_PROPERTY = 'AGENA_RESENT_FOR'
@@ -80,4 +83,11 @@ export function historyOf(letter: StoredLetter): LetterHistory {
 export function formatMove(letter: StoredLetter, copyOffset: number): string {
   const { firstOffset, firstMs } = historyOf(letter)
   return [copyOffset, letter.reconsumeTimes, letter.queueOffset, firstOffset, firstMs].join(' ')
+}
+
+/** The topic that the producer named. A letter of a POP retry names the retry topic instead. */
+export function originTopicOf(topic: string, properties: ReadonlyMap<string, string>): string {
+  const origin = properties.get(PropertyName.RETRY_TOPIC) ?? topic
+  if (!topic.startsWith(DEAD_LETTER_PREFIX)) return origin
+  return poppedTopicOf(origin, topic.slice(DEAD_LETTER_PREFIX.length)) ?? origin
 }

@@ -93,6 +93,9 @@ function startOf({ from, group, until }: ConsumeArguments, command: Command): Co
 function untilArgument(text: string): ConsumeUntil {
   const given = text.trim()
   if (given.toLowerCase() === 'end' || PLACES[given.toLowerCase()] === 'last') return 'end'
+  if (/^[\d.]+[a-z]+$/i.test(given)) {
+    throw new InvalidArgumentError(`It needs a sign: -${given} is the past, +${given} the future.`)
+  }
   const timeMs = given.startsWith('+')
     ? systemClock() + durationArgument(given.slice(1))
     : timeOf(given)

@@ -5,6 +5,7 @@ import { nameServersOption } from '../name-servers.ts'
 const EXAMPLES = `
 LAG counts the messages that a group has not committed or acknowledged; consumers commit every few
 seconds. BEHIND is the age of the oldest one. Retries of a pulling group count once they are due.
+Broadcasting groups are not listed: only their consumers know their offsets.
 If a broker is missing, the figures are lower bounds, and the exit code is 1.
 
 Examples:

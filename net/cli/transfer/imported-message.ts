@@ -1,6 +1,7 @@
+import { isDeepStrictEqual } from 'node:util'
 import { closestName } from '../../../engine/base/closest-name.ts'
 import { describeError } from '../../../engine/base/errors.ts'
-import { KEY_SEPARATOR, PropertyName } from '../../../engine/format/message-const.ts'
+import { KEY_SEPARATOR } from '../../../engine/format/message-const.ts'
 import { propertiesToString } from '../../../engine/format/properties-codec.ts'
 import { isStreamName, STREAM_NAME_BYTES_MAX } from '../../../engine/stream/stream-names.ts'
 import type { LogMessage } from '../../../workers/index.ts'
@@ -58,21 +59,38 @@ export function messageIn(
     onUnknown(name)
   }
   const properties = propertiesOf(members['properties'])
-  const keys = properties.get(PropertyName.KEYS) ?? keysOf(members['keys'])
-  const tags = properties.get(PropertyName.TAGS) ?? optionalText(members, 'tags')
-  properties.delete(PropertyName.KEYS)
-  properties.delete(PropertyName.TAGS)
+  const keys = takeField(properties, 'keys', keysOf(members['keys']))
+  const tags = takeField(properties, 'tags', optionalText(members, 'tags'))
   return {
     topic: topic ?? topicOf(members, owner),
     queueId: whole(members, 'queueId', 0, QUEUE_ID_MAX),
     shard: members['shard'] === undefined ? undefined : whole(members, 'shard', 0, QUEUE_ID_MAX),
     stream: streamOf(members),
     body: bodyOf(members),
-    keys: keys?.split(KEY_SEPARATOR).filter((key) => key !== ''),
+    keys: keys === undefined ? undefined : wordsOf(keys),
     tags,
     flag: whole(members, 'flag', -QUEUE_ID_MAX - 1, QUEUE_ID_MAX),
     properties,
   }
+}
+
+/** Removes a property that is also printed as a member. An edit of only one of them is an error. */
+function takeField(
+  properties: Map<string, string>,
+  name: 'keys' | 'tags',
+  member: string | undefined,
+): string | undefined {
+  const key = name.toUpperCase()
+  const property = properties.get(key)
+  properties.delete(key)
+  if (property === undefined || member === undefined) return property ?? member
+  if (isDeepStrictEqual(wordsOf(property), wordsOf(member))) return property
+  const [given, stored] = [member, property].map((value) => JSON.stringify(value))
+  throw invalid(`${name} is ${given}, but properties.${key} is ${stored}: delete one of them`)
+}
+
+function wordsOf(text: string): string[] {
+  return text.split(KEY_SEPARATOR).filter((word) => word !== '')
 }
 
 /** @throws {TransferError} `TRANSFER_LINE_INVALID` */

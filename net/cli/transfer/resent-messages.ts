@@ -49,11 +49,14 @@ export async function* resentMessages(
 ): AsyncGenerator<Outgoing, void, undefined> {
   // Asked once: a route that changes must not move a queue half-way.
   let queues: readonly MessageQueue[] | undefined
-  const unsent = new Set<string>()
-  const noteUnsent = (name: string): void => {
-    if (!unsent.has(name)) printNote(`warning: the member ${name} is not sent`)
-    unsent.add(name)
+  /** The first source of each queue. */
+  const orders = new Map<MessageQueue, string>()
+  const said = new Set<string>()
+  const warn = (text: string): void => {
+    if (!said.has(text)) printNote(`warning: ${text}`)
+    said.add(text)
   }
+  const noteUnsent = (name: string): void => warn(`the member ${name} is not sent`)
   for await (const { number, text } of jsonLines(input)) {
     const place = { number, name: `line ${number}` }
     try {
@@ -71,12 +74,12 @@ export async function* resentMessages(
         queueId: read.queueId ?? 0,
       }
       queues ??= await target.fetchQueues()
-      yield {
-        place,
-        message,
-        options: { queue: targetQueue(source, queues) },
-        order: JSON.stringify(source),
+      const queue = targetQueue(source, queues)
+      const order = JSON.stringify(source)
+      if (orders.getOrInsert(queue, order) !== order) {
+        warn(`several queues go into one of ${target.topic}: new sends of a key may go to another`)
       }
+      yield { place, message, options: { queue }, order }
     } catch (error) {
       throw failureAt(place.name, error)
     }

@@ -3,7 +3,7 @@
 import { performance } from '../../../engine/base/real-timers.ts'
 import { PropertyName } from '../../../engine/format/message-const.ts'
 import { propertiesToString } from '../../../engine/format/properties-codec.ts'
-import { MOVE_PROPERTY, RESENT_FOR_PROPERTY } from '../../protocol/dead-letters.ts'
+import { MOVE_PROPERTY, originTopicOf, RESENT_FOR_PROPERTY } from '../../protocol/dead-letters.ts'
 import type { SendLink } from '../../protocol/linked-send.ts'
 import { RequestCode } from '../../protocol/request-code.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
@@ -50,7 +50,7 @@ const DELIVERY_PROPERTIES = [
 
 export function originOf({ messageId, properties, topic }: ReceivedMessage): Origin {
   return {
-    originTopic: properties.get(PropertyName.RETRY_TOPIC) ?? topic,
+    originTopic: originTopicOf(topic, properties),
     originMessageId: properties.get(PropertyName.ORIGIN_MESSAGE_ID) ?? messageId,
   }
 }
@@ -150,6 +150,9 @@ function orderOf(message: ReceivedMessage): string | undefined {
 function outgoing(message: ReceivedMessage, topic: string, group?: string) {
   const properties = new Map(message.properties)
   for (const name of DELIVERY_PROPERTIES) properties.delete(name)
+  if (properties.has(PropertyName.RETRY_TOPIC)) {
+    properties.set(PropertyName.RETRY_TOPIC, originOf(message).originTopic)
+  }
   if (group !== undefined) properties.set(RESENT_FOR_PROPERTY, group)
   return {
     body: message.body,

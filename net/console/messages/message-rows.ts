@@ -1,6 +1,7 @@
 import { readText } from '../../../engine/base/readable-text.ts'
 import { PropertyName } from '../../../engine/format/message-const.ts'
 import type { ReceivedMessage } from '../../client/admin/index.ts'
+import { originTopicOf } from '../../protocol/dead-letters.ts'
 import type { MessageRow } from '../message-answers.ts'
 
 const BODY_START = 160
@@ -17,7 +18,7 @@ export function messageRow(message: ReceivedMessage): MessageRow {
     bodyBytes: body.length,
     bodyStart: bodyStart(body),
     retryCount: reconsumeTimes,
-    originTopic: properties.get(PropertyName.RETRY_TOPIC) ?? message.topic,
+    originTopic: originTopicOf(message.topic, properties),
     liteTopic: properties.get(PropertyName.LITE_TOPIC),
   }
 }

@@ -1,5 +1,6 @@
 import { PropertyName } from '../../../engine/format/message-const.ts'
 import type { ReceivedMessage } from '../../client/admin/index.ts'
+import { originTopicOf } from '../../protocol/dead-letters.ts'
 import {
   DEAD_LETTER_PREFIX,
   isNotAllowedSendTopic,
@@ -12,7 +13,7 @@ const TEXT_MAX = 2_000
 /** Clients and brokers set these, for one message alone. */
 const SYSTEM_NAMES: ReadonlySet<string> = new Set(Object.values(PropertyName))
 const { INNER_MULTI_DISPATCH, LITE_TOPIC, PRIORITY, SHARDING_KEY, TAGS } = PropertyName
-const { REAL_TOPIC, RETRY_TOPIC } = PropertyName
+const { REAL_TOPIC } = PropertyName
 
 /** The command that sends a message with this content now; null if there is none. */
 export function produceCommand(
@@ -45,5 +46,5 @@ export function produceCommand(
 function originOf(topic: string, properties: ReadonlyMap<string, string>): string {
   const target = isNotAllowedSendTopic(topic) ? (properties.get(REAL_TOPIC) ?? topic) : topic
   const hasFailed = target.startsWith(RETRY_PREFIX) || target.startsWith(DEAD_LETTER_PREFIX)
-  return hasFailed ? (properties.get(RETRY_TOPIC) ?? target) : target
+  return hasFailed ? originTopicOf(target, properties) : target
 }

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { importedMessage } from '../../../net/cli/transfer/imported-message.ts'
 import { targetQueue } from '../../../net/cli/transfer/resent-messages.ts'
 
 const queuesOf = (names: string[], length: number) =>
@@ -22,4 +23,16 @@ test.each([
     targetQueue({ ...queue, shard: undefined }, queues),
   )
   expect(new Set(used).size).toBe(queues.length)
+})
+
+test.each([
+  [{ tags: 'new' }, 'tags is "new", but properties.TAGS is "old"'],
+  [{ keys: ['a'] }, 'keys is "a", but properties.KEYS is "a  b"'],
+])('an edit of only %j is rejected', (edit, message) => {
+  const properties = { TAGS: 'old', KEYS: 'a  b' }
+  const printed = { body: '', tags: 'old', keys: ['a', 'b'], properties }
+  const read = (members: object) =>
+    importedMessage(JSON.stringify(members), 'T', () => {}, 'broker')
+  expect(read(printed)).toMatchObject({ tags: 'old', keys: ['a', 'b'] })
+  expect(() => read({ ...printed, ...edit })).toThrow(message)
 })
