@@ -132,12 +132,19 @@ export class ConsumeEnd implements AsyncDisposable {
     throw failureAt(`the end of ${this.#wanted.topic} is not reached`, failure?.reason)
   }
 
-  /** A failover may have shortened the queue, or another member of the group may have it. */
+  /**
+   * Another member of the group may have the queue. A shorter one is that of a slave that lags, of
+   * a master that has lost messages, or of a deleted topic.
+   */
   async #ask(consumer: LitePullConsumer, open: OpenQueue): Promise<void> {
     const { queue } = open
-    const key = queueKey(queue)
+    const end = this.#ends.get(queueKey(queue))!
     const max = await this.#admin.offsets.max(queue)
-    this.#ends.set(key, Math.min(this.#ends.get(key)!, max))
+    if (max < end) {
+      const name = `queue ${queue.queueId} of ${queue.brokerName}`
+      const message = `${name} had ${end} messages, and now ends at ${max}: is its master down?`
+      throw new ClientError('CLIENT_BROKER_NOT_FOUND', message)
+    }
     if (this.#wanted.group === undefined || consumer.positionOf(queue) !== undefined) return
     const [committed = 0, min] = await Promise.all([
       consumer.committed(queue),

@@ -4,7 +4,7 @@ import { KEY_SEPARATOR } from '../../engine/format/message-const.ts'
 import { AdminClient } from '../client/admin/admin-client.ts'
 import { decideTransaction, listOpenTransactions } from '../client/admin/open-transactions.ts'
 import { ClientError } from '../client/index.ts'
-import { inParallel, inRounds } from '../client/instance/in-parallel.ts'
+import { inRounds } from '../client/instance/in-parallel.ts'
 import type { BrokerAddress } from '../client/instance/route-cache.ts'
 import { DecisionOutcome, type OpenTransaction } from '../protocol/open-transaction.ts'
 import { printList } from './broker-pages.ts'
@@ -49,12 +49,13 @@ export async function decideTransactions(
   await using admin = new AdminClient(clusterOptions(namesrv))
   const brokers = await mastersIn(admin, { cluster })
   const unknown: string[] = []
-  const decide = (msgId: string) =>
-    inParallel(brokers, (broker) => decideTransaction(admin, broker, { msgId, isCommit }))
-  for await (const [msgId, outcomes] of inRounds(ids, decide)) {
-    if (outcomes.includes(DecisionOutcome.DECIDED)) {
+  const decide = (msgId: string, broker: BrokerAddress) =>
+    decideTransaction(admin, broker, { msgId, isCommit })
+  for await (const [msgId, answers] of inRounds(ids, brokers, decide)) {
+    const outcomes = new Set(answers.values())
+    if (outcomes.has(DecisionOutcome.DECIDED)) {
       await printLine(`${msgId} ${isCommit ? 'committed' : 'rolled back'}`)
-    } else if (outcomes.includes(DecisionOutcome.DECIDED_BEFORE)) {
+    } else if (outcomes.has(DecisionOutcome.DECIDED_BEFORE)) {
       printNote(`${msgId} was decided before: nothing has changed`)
     } else unknown.push(msgId)
   }

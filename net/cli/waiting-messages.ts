@@ -5,7 +5,7 @@ import { KEY_SEPARATOR } from '../../engine/format/message-const.ts'
 import { AdminClient } from '../client/admin/admin-client.ts'
 import { cancelWaitingMessage, listWaitingMessages } from '../client/admin/waiting-messages.ts'
 import { ClientError } from '../client/index.ts'
-import { inParallel, inRounds } from '../client/instance/in-parallel.ts'
+import { inRounds } from '../client/instance/in-parallel.ts'
 import type { BrokerAddress } from '../client/instance/route-cache.ts'
 import { CancelOutcome, type WaitingMessage } from '../protocol/waiting-message.ts'
 import { brokerPages, PAGE_COUNT, type Page, printList, printNothing } from './broker-pages.ts'
@@ -69,13 +69,13 @@ async function cancelEach(
 ): Promise<void> {
   const brokers = await mastersIn(admin, { cluster, topic })
   const failures: string[] = []
-  const cancel = (msgId: string) =>
-    inParallel(brokers, (broker) => cancelWaitingMessage(admin, broker, { msgId, topic }))
-  for await (const [msgId, answers] of inRounds(ids, cancel)) {
+  const cancel = (msgId: string, broker: BrokerAddress) =>
+    cancelWaitingMessage(admin, broker, { msgId, topic })
+  for await (const [msgId, answers] of inRounds(ids, brokers, cancel)) {
     const outcomes = new Set<string>()
     let isPrinted = false
-    for (const [at, { messages, outcome }] of answers.entries()) {
-      for (const message of messages) await print(brokers[at]!, message)
+    for (const [broker, { messages, outcome }] of answers) {
+      for (const message of messages) await print(broker, message)
       isPrinted ||= messages.length > 0
       outcomes.add(outcome)
     }
@@ -98,7 +98,8 @@ async function cancelAll(admin: AdminClient, options: Selection): Promise<void> 
   for await (const { broker, items } of brokerPages(admin, options, readerOf(admin, options))) {
     const cancel = ({ offsetMsgId: msgId }: WaitingMessage) =>
       cancelWaitingMessage(admin, broker, { msgId })
-    for await (const [, { messages }] of inRounds(items, cancel)) {
+    for await (const [, answers] of inRounds(items, [broker], cancel)) {
+      const { messages = [] } = answers.get(broker) ?? {}
       for (const message of messages) await print(broker, message)
       cancelledCount += messages.length
       deliveredCount += 1 - messages.length

@@ -23,6 +23,8 @@ const LAST_COPY = ['tier', 'only'] as const
 const MOVED_BY_MASTER = "if that lasts on a slave, check the replication and the master's disk"
 /** The most that any owner needs: the copies of a whole segment are longer than it. */
 export const ROOM_SEGMENTS_MAX = 2
+/** Room that other deliveries leave to the messages of the held segment. */
+export const KEPT_SEGMENTS = 1.5
 /** Consumers need room for their retries. */
 const READERS = { isAskedAhead: true, followsMaster: true, roomSegments: 1 } as const
 const COPIES = { followsMaster: true, roomSegments: ROOM_SEGMENTS_MAX } as const

@@ -10,7 +10,14 @@ import { describeError, StoreError } from '../../engine/base/errors.ts'
 import type { Logger } from '../../engine/base/logger.ts'
 import type { CommitLog } from '../../engine/log/commit-log.ts'
 import { lastRoomError } from '../../engine/store/retention.ts'
-import { describeHold, type Hold, type Holds, ROOM_SEGMENTS_MAX, roomSegmentsOf } from './holds.ts'
+import {
+  describeHold,
+  type Hold,
+  type Holds,
+  KEPT_SEGMENTS,
+  ROOM_SEGMENTS_MAX,
+  roomSegmentsOf,
+} from './holds.ts'
 
 export interface LogRoomParts {
   readonly store: { readonly log: CommitLog; readonly holds: Holds }
@@ -62,8 +69,8 @@ export class LogRoom {
     const ifLast = (bytes: number, segmentCount: number, whose: string) =>
       bytes < segmentCount * segmentBytes ? lastRoomError(bytes, whose) : undefined
     const own = disk.shortage ?? ifLast(disk.leftBytes, this.#keptSegments, 'the log')
-    // Deliveries leave that much to slaves under any hold, and must not stop before sends.
-    const slavesKept = this.#keptSegments && ROOM_SEGMENTS_MAX
+    // Deliveries always leave room to slaves, and must not stop before sends.
+    const slavesKept = this.#keptSegments > 0 ? ROOM_SEGMENTS_MAX : KEPT_SEGMENTS
     const ofSlaves = ifLast(slavesLeftBytes, slavesKept, "the slaves' logs")
     const last = own ?? ofSlaves
     this.endOffset = log.writtenOffset + disk.leftBytes

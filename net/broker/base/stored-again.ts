@@ -6,7 +6,7 @@ import { PropertyName } from '../../../engine/format/message-const.ts'
 import { decodeProperties, encodeProperties } from '../../../engine/format/properties-codec.ts'
 import { type RecordSource, recordBytes } from '../../../engine/format/record-encoder.ts'
 import { BLANK_RECORD_BYTES, PROPERTIES_MAX_BYTES } from '../../../engine/format/record-format.ts'
-import { roomSegmentsOf } from '../../../workers/retention/holds.ts'
+import { KEPT_SEGMENTS, roomSegmentsOf } from '../../../workers/retention/holds.ts'
 import {
   AppendOutcome,
   type Log,
@@ -21,9 +21,6 @@ import { setProperties } from './message-source.ts'
  * (260), the timer's properties (125) and an IPv6 store host (12).
  */
 export const GROWTH_BYTES = 512
-
-/** Room kept for the messages of the held segment. Their copies are longer than they are. */
-const KEPT_SEGMENTS = 1.5
 
 /** Properties that no consumer depends on, the least useful first. */
 export const DISPENSABLE_PROPERTIES: readonly string[] = [

@@ -21,21 +21,29 @@ export async function inParallel<T, R>(
 }
 
 /**
- * For changes, which then share the broker's flushes. Yields the results in order, round by round.
- * @throws the first failure of a round, after the results of its other items
+ * For changes, which then share flushes: asks each broker about each item, round by round. Yields
+ * the items in order, each with the answers of the brokers that did not fail.
+ * @throws the first failure of a round, after all its answers
  */
-export async function* inRounds<T, R>(
+export async function* inRounds<T, B, R>(
   items: readonly T[],
-  work: (item: T) => Promise<R>,
-): AsyncGenerator<readonly [item: T, result: R], void, undefined> {
+  brokers: readonly B[],
+  ask: (item: T, broker: B) => Promise<R>,
+): AsyncGenerator<readonly [item: T, answers: ReadonlyMap<B, R>], void, undefined> {
+  const failures: unknown[] = []
+  const askAll = async (item: T) => {
+    const answers = new Map<B, R>()
+    await inParallel(brokers, (broker) =>
+      ask(item, broker).then(
+        (answer) => answers.set(broker, answer),
+        (error: unknown) => failures.push(error),
+      ),
+    )
+    return [item, answers] as const
+  }
   for (let first = 0; first < items.length; first += CHANGES_MAX) {
-    const round = items.slice(first, first + CHANGES_MAX)
-    const results = await Promise.allSettled(round.map(work))
-    for (const [at, result] of results.entries()) {
-      if (result.status === 'fulfilled') yield [round[at]!, result.value]
-    }
-    const failure = results.find((result) => result.status === 'rejected')
-    if (failure !== undefined) throw failure.reason
+    yield* await Promise.all(items.slice(first, first + CHANGES_MAX).map(askAll))
+    if (failures.length > 0) throw failures[0]
   }
 }
 

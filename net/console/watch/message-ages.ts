@@ -17,8 +17,7 @@ export async function confirmAges(
   topic: string,
 ): Promise<void> {
   const times = await consumeTimes(admin, broker, group.name, topic)
-  // Brokers report the time since 1970 if the group has no offset, or its message no longer exists.
-  const lacksMessage = times.some(({ delayTime }) => delayTime > systemClock() / 2)
+  const lacksMessage = times.some(({ delayTime }) => isSince1970(delayTime))
   const config = lacksMessage ? await groupConfig(admin, broker, group.name) : undefined
   const nowMs = systemClock()
   if (config?.attributes?.get(LITE_PARENT_ATTRIBUTE) === topic) {
@@ -28,13 +27,20 @@ export async function confirmAges(
     if (oldestMs > 0) sums?.confirm(Math.max(0, nowMs - oldestMs), nowMs)
     return
   }
-  for (const time of times)
-    group.queueLike(time.messageQueue)?.confirm(waitingMs(time, nowMs), nowMs)
+  for (const time of times) {
+    const ageMs = waitingMs(time, nowMs)
+    if (!isSince1970(ageMs)) group.queueLike(time.messageQueue)?.confirm(ageMs, nowMs)
+  }
   if (!lacksMessage) return
   for (const queue of (await admin.topics.status(topic)).queues) {
     const track = group.queueLike(queue)
     if (track !== undefined) track.firstOffset = queue.minOffset
   }
+}
+
+/** Brokers report that if the group has no offset, or its message cannot be read. */
+function isSince1970(ageMs: number): boolean {
+  return ageMs > systemClock() / 2
 }
 
 /**

@@ -5,6 +5,7 @@
 import { randomBytes } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
+import { ConsumeEnd } from '../../../net/cli/consume-end.ts'
 import { BrokerAdmin } from '../../../net/client/admin/brokers.ts'
 import { AdminClient } from '../../../net/client/admin/index.ts'
 import {
@@ -77,6 +78,18 @@ test.each(['', ' -g readers'])(
     )
   },
 )
+
+test('a queue that has become shorter, as on a slave, is not at its end', async () => {
+  await create(source, 'Shortened', '-w 1 -r 1')
+  await producer.send({ topic: 'Shortened', body: 'unread' })
+  const wanted = { namesrv: source.server.nameServerAddress, topic: 'Shortened' }
+  await using end = new ConsumeEnd(wanted, 'end')
+  await end.measure()
+  await output(source, 'admin deleteTopic -c DefaultCluster -t Shortened')
+  await create(source, 'Shortened', '-w 1 -r 1')
+  const isReached = () => end.isReached({ positionOf: () => 0 } as never, true)
+  expect([await isReached(), await isReached()]).toEqual([false, false])
+})
 
 test('a group stops at a time, and commits nothing after it', async () => {
   const send = (body: string) => producer.send({ topic: 'Times', body }, { shardingKey: '1' })

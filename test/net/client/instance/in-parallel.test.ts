@@ -25,21 +25,20 @@ test('one answer is enough, but not none', async () => {
   await expect(answersOfAny(['down', 'gone'], work)).rejects.toThrow('down')
 })
 
-test('a round with a failure reports its other changes, and is the last', async () => {
+test('a round with a failure reports what other brokers did, and is the last', async () => {
   const items = Array.from({ length: 200 }, (_, at) => at)
-  const [begun, reported]: [number[], number[]] = [[], []]
-  const change = async (item: number) => {
-    begun.push(item)
-    if (item === 70) throw new Error('rejected')
-    return -item
+  const [changed, reported]: [number[], number[]] = [[], []]
+  const change = async (item: number, broker: string) => {
+    if (broker === 'down' && item >= 70) throw new Error('no response')
+    if (broker === 'up') changed.push(item)
+    return item
   }
   const report = async () => {
-    for await (const [item, result] of inRounds(items, change)) {
-      expect(result).toBe(-item)
-      reported.push(item)
+    for await (const [, answers] of inRounds(items, ['down', 'up'], change)) {
+      reported.push(answers.get('up')!)
     }
   }
-  await expect(report()).rejects.toThrow('rejected')
-  expect(begun).toEqual(items.slice(0, 128))
-  expect(reported).toEqual(begun.filter((item) => item !== 70))
+  await expect(report()).rejects.toThrow('no response')
+  expect(changed).toEqual(items.slice(0, 128))
+  expect(reported).toEqual(changed)
 })
