@@ -11,8 +11,6 @@ export const GetStatus = {
   NO_MESSAGE_IN_QUEUE: 'NO_MESSAGE_IN_QUEUE',
   /** Set only by the broker, to send a reader to another offset. */
   OFFSET_RESET: 'OFFSET_RESET',
-  /** Agena's own: the data is not in memory. Warm `coldRanges`, then read again. */
-  COLD: 'COLD',
 } as const
 
 export type GetStatus = (typeof GetStatus)[keyof typeof GetStatus]

@@ -2,10 +2,9 @@
 import { assert } from '../base/assert.ts'
 import { usableMemory } from '../base/host.ts'
 import { MIB } from '../base/units.ts'
-import type { ColdRange } from '../file/cold-range.ts'
 import { loadedPages } from '../file/loaded-pages.ts'
 import type { CommitLog } from '../log/commit-log.ts'
-import type { LogRange, LogSpan } from './log-span.ts'
+import type { LogSpan } from './log-span.ts'
 import { ResidentBlocks } from './resident-blocks.ts'
 import type { ResidentLog } from './resident-log.ts'
 import { VerifiedRecords } from './verified-records.ts'
@@ -75,14 +74,5 @@ export class MappedLog implements ResidentLog {
     const segment = segments.find(physicalOffset)!
     const residentEnd = segment.startOffset + this.#resident.knownEnd(segment, start, nowMs)
     return Math.min(residentEnd, writtenOffset)
-  }
-
-  /** Where ranges are in the segments' files. Those that have expired are left out. */
-  inFiles(ranges: readonly LogRange[]): ColdRange[] {
-    return ranges.flatMap(({ physicalOffset, lengthBytes }) => {
-      const segment = this.#log.segments.find(physicalOffset)
-      if (segment === undefined) return []
-      return { path: segment.path, position: physicalOffset - segment.startOffset, lengthBytes }
-    })
   }
 }

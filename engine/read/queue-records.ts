@@ -1,11 +1,9 @@
 import { GetStatus } from './get-status.ts'
 import type { LogSpan } from './log-span.ts'
 
-export type ReadStatus = Exclude<GetStatus, 'COLD'>
-
 /** Result of a read by queue offset. */
 export interface QueueRecords {
-  status: ReadStatus
+  status: GetStatus
   /** Queue offset of the next read. */
   nextBeginOffset: number
   minOffset: number

@@ -26,7 +26,7 @@ import { GetStatus } from './get-status.ts'
 import { HistoryUnits } from './history-units.ts'
 import type { LogSpan, Missing } from './log-span.ts'
 import { isRuledOut, type MessageFilter } from './message-filter.ts'
-import type { QueueRecords, ReadStatus } from './queue-records.ts'
+import type { QueueRecords } from './queue-records.ts'
 import { type Load, type ReadWindows, RecordList } from './read-windows.ts'
 import { RecentUnits, type RecentUnitsParts } from './recent-units.ts'
 import { flawOf, isRecordOf } from './record-check.ts'
@@ -603,7 +603,7 @@ function begin(
   return offset >= minOffset && offset < maxOffset
 }
 
-function finish(result: QueueRecords, status: ReadStatus, nextBeginOffset: number): void {
+function finish(result: QueueRecords, status: GetStatus, nextBeginOffset: number): void {
   result.status = status
   result.nextBeginOffset = nextBeginOffset
 }

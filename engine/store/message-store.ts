@@ -38,8 +38,8 @@ import { ExtendedUnits } from '../queue/extended-units.ts'
 import { countQueues } from '../queue/queue-recovery.ts'
 import { queuesPlace } from '../queue/queues-place.ts'
 import type { ReadableQueue } from '../queue/readable-queue.ts'
-import type { GetResult } from '../read/get-result.ts'
-import { type GetRequest, MessageReader } from '../read/message-reader.ts'
+import { MappedLog } from '../read/mapped-log.ts'
+import type { RecentUnitsParts } from '../read/recent-units.ts'
 import { ReadFailures } from '../read/read-failures.ts'
 import { markClosed, markOpen, markUnbuilt } from './abort-marker.ts'
 import { checkDataForms } from './data-forms.ts'
@@ -117,7 +117,8 @@ export class MessageStore {
   readonly config: StoreConfig
   readonly log: CommitLog
   readonly tails: QueueTails
-  readonly reader: MessageReader
+  /** For a `ResidentReader` of the local log. */
+  readonly readerParts: RecentUnitsParts & { readonly source: MappedLog }
   readonly failures: ReadFailures
   /** Result of the recovery. */
   readonly recovered: RecoveredStore
@@ -212,11 +213,12 @@ export class MessageStore {
     this.log = new CommitLog(files, this.recovered, logConfig, parts.listener)
     this.topicNames = names
     if (this.recovered.nextSegment !== undefined) this.log.offerSegment(this.recovered.nextSegment)
-    this.reader = new MessageReader(
-      this.log,
-      parts.reputOffset,
-      new DelayLevels(config.delayLevels),
-    )
+    this.readerParts = {
+      log: this.log,
+      source: new MappedLog(this.log),
+      reputOffset: parts.reputOffset,
+      delayLevels: new DelayLevels(config.delayLevels),
+    }
     markOpen(opening, layout)
   }
 
@@ -262,16 +264,6 @@ export class MessageStore {
       queues[queueId] = queue
     }
     return queue
-  }
-
-  /** Reads a queue from an offset on. Logs failures. */
-  get(topic: string, queueId: number, request: GetRequest, result: GetResult): void {
-    const queue = this.readableQueue(topic, queueId)
-    try {
-      this.reader.get(queue, this.tails.tail(topic, queueId), request, result)
-    } catch (error) {
-      throw this.failures.report(error)
-    }
   }
 
   /** The reader of a queue of either kind. */

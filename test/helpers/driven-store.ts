@@ -7,8 +7,7 @@ import type { RecordSource } from '../../engine/format/record-encoder.ts'
 import type { AppendOutcome } from '../../engine/log/append-outcome.ts'
 import type { CommitLog } from '../../engine/log/commit-log.ts'
 import type { QueueTail } from '../../engine/log/queue-tail.ts'
-import type { GetResult } from '../../engine/read/get-result.ts'
-import type { GetRequest, MessageReader } from '../../engine/read/message-reader.ts'
+import type { GetRequest } from '../../engine/read/resident-reader.ts'
 import {
   parseStoreOptions,
   type StoreConfig,
@@ -76,10 +75,6 @@ export class DrivenStore {
     return this.stepped.store.log
   }
 
-  get reader(): MessageReader {
-    return this.stepped.store.reader
-  }
-
   get layout(): SteppedStore['store']['layout'] {
     return this.stepped.store.layout
   }
@@ -132,11 +127,6 @@ export class DrivenStore {
 
   append(source: RecordSource, tail: QueueTail): AppendOutcome {
     return this.log.append(source, tail)
-  }
-
-  get(topic: string, queueId: number, request: GetRequest, result: GetResult): void {
-    const { reader } = this.stepped.store
-    reader.get(this.queue(topic, queueId), this.tail(topic, queueId), request, result)
   }
 
   read(topic: string, queueId: number, request: GetRequest): Promise<ReadResult> {

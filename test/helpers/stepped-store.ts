@@ -24,11 +24,9 @@ import { DeletedTopics } from '../../engine/queue/deleted-topics.ts'
 import { IndexStore } from '../../engine/queue/index-store.ts'
 import { queuesPlace } from '../../engine/queue/queues-place.ts'
 import { Reputter } from '../../engine/queue/reput-step.ts'
-import { createGetResult, type GetResult } from '../../engine/read/get-result.ts'
 import { copyOf, type LogSpan, Missing } from '../../engine/read/log-span.ts'
-import { type GetRequest } from '../../engine/read/message-reader.ts'
 import { createQueueRecords } from '../../engine/read/queue-records.ts'
-import { ResidentReader } from '../../engine/read/resident-reader.ts'
+import { type GetRequest, ResidentReader } from '../../engine/read/resident-reader.ts'
 import { LinearMemory } from '../../engine/simd/linear-memory.ts'
 import { type BuiltFiles, CheckpointKeeper } from '../../engine/store/checkpoint-keeper.ts'
 import { DurableMarkWriter } from '../../engine/store/durable-mark.ts'
@@ -36,6 +34,7 @@ import { MessageStore, type MessageStoreParts } from '../../engine/store/message
 import { newSegmentFolder } from '../../engine/store/new-segment-folder.ts'
 import { SegmentDeleter } from '../../engine/store/segment-deletion.ts'
 import { parseStoreOptions, type StoreOptions } from '../../engine/store/store-options.ts'
+import { messagesOf, type SteppedRead, SteppedReader } from './stepped-reader.ts'
 
 const LIMITS = { openFilesMax: 100, mappedPagesMax: 100 }
 const HOST = hostOf('127.0.0.1', 10911)
@@ -97,6 +96,7 @@ export class SteppedStore {
   /** Queues and index are on the disk up to this physical offset. */
   #builtOffset: number
   #deleter: SegmentDeleter | undefined
+  #reader: SteppedReader | undefined
 
   /** @param listener also gets the events of the log */
   constructor(
@@ -297,16 +297,14 @@ export class SteppedStore {
     this.syncBuilt(this.takeBuilt({ isThorough: true }))
   }
 
-  get(queueOffset: number, request: Partial<GetRequest> & SteppedMessage = {}): GetResult {
+  get reader(): SteppedReader {
+    this.#reader ??= new SteppedReader(this.store)
+    return this.#reader
+  }
+
+  get(queueOffset: number, request: Partial<GetRequest> & SteppedMessage = {}): SteppedRead {
     const { topic = 'T', queueId = 0, ...rest } = request
-    const result = createGetResult()
-    this.store.reader.get(
-      this.store.readableQueue(topic, queueId),
-      this.store.tails.tail(topic, queueId),
-      { queueOffset, messageCountMax: 32, ...rest },
-      result,
-    )
-    return result
+    return this.reader.get(topic, queueId, { queueOffset, messageCountMax: 32, ...rest })
   }
 
   /** The topics with queues on the disk. */
@@ -373,7 +371,7 @@ export class SteppedStore {
       return { physicalOffset, lengthBytes, memory, start: 0 }
     }
     const source = { startOffset: log.segments.startOffset, trustedOffset: Infinity, find }
-    const reader = new ResidentReader({ ...this.store.reader.parts, source })
+    const reader = new ResidentReader({ ...this.reader.parts, source })
     const queue = this.store.readableQueue(topic, queueId)
     const tail = tails.tail(topic, queueId)
     const result = createQueueRecords()
@@ -408,10 +406,4 @@ export class SteppedStore {
 
 function plainMessage(body: string) {
   return { body: Buffer.from(body), properties: new Map() }
-}
-
-export function messagesOf(result: GetResult): StoredMessage[] {
-  return result.slices.flatMap(({ segment, start, lengthBytes }) => [
-    ...messagesIn(Buffer.from(segment.region.bytes.subarray(start, start + lengthBytes))),
-  ])
 }

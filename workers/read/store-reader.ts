@@ -21,7 +21,7 @@ import { createRecordView, RecordVerdict, readRecord } from '../../engine/format
 import type { QueueKey } from '../../engine/queue/built-counts.ts'
 import type { ReadableQueue } from '../../engine/queue/readable-queue.ts'
 import { timestampIn } from '../../engine/queue/record-time.ts'
-import type { AnswerLimits } from '../../engine/read/answer-limits.ts'
+import { ANSWER_LIMITS, type AnswerLimits } from '../../engine/read/answer-limits.ts'
 import { GetStatus } from '../../engine/read/get-status.ts'
 import type { HistoryUnits } from '../../engine/read/history-units.ts'
 import { copyOf, type LogRange, type LogSpan, Missing } from '../../engine/read/log-span.ts'
@@ -113,6 +113,8 @@ export interface LightSource {
 export class StoreReader {
   readonly leases = new Leases()
   readonly retryPolicy: ReadRetryPolicy
+  /** Upper limits for every read of a queue. */
+  limits: AnswerLimits = ANSWER_LIMITS
   /** Records that the broker's own deliveries have skipped, since the store was opened. */
   corruptCount = 0
   /** Applies to queues. Reads by physical offset return every record, as replicas need them. */
@@ -293,15 +295,6 @@ export class StoreReader {
     if (this.startOffset < this.unitsOffset) return this.history?.oldestMs
     const record = await this.copyRecord(this.startOffset)
     return record && timestampIn(record, 0)
-  }
-
-  /** Upper limits for every read of a queue. */
-  get limits(): AnswerLimits {
-    return this.#store.reader.limits
-  }
-
-  set limits(limits: AnswerLimits) {
-    this.#store.reader.limits = limits
   }
 
   /** Attempts to read that have failed, since the store was opened. */
@@ -509,7 +502,8 @@ export class StoreReader {
   #createResident(): ResidentReader {
     const limit = this.#limit
     const limitOffset = limit && (() => limit.limitOffset)
-    const parts = { ...this.#store.reader.parts, source: this.#source, limitOffset }
+    const limits = (): AnswerLimits => this.limits
+    const parts = { ...this.#store.readerParts, source: this.#source, limits, limitOffset }
     return new ResidentReader(parts, this.#windows, this.#shared)
   }
 
@@ -602,7 +596,7 @@ export class StoreReader {
 
 function localSource(store: MessageStore, loadFiles: LoadFiles): SegmentSource {
   const { segments } = store.log
-  if (canMap(store.files)) return new MappedSource(store.reader.parts.source, segments, loadFiles)
+  if (canMap(store.files)) return new MappedSource(store.readerParts.source, segments, loadFiles)
   return new CachedSource(store.log, new SegmentLoader(segments, store.failures))
 }
 

@@ -251,7 +251,6 @@ export { type MessageFilter, TagsFilter } from '../../engine/read/message-filter
 export {
   createQueueRecords,
   type QueueRecords,
-  type ReadStatus,
 } from '../../engine/read/queue-records.ts'
 export type { GetRequest } from '../../engine/read/resident-reader.ts'
 export { byteText, type RetentionDecision } from '../../engine/store/retention.ts'

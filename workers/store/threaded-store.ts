@@ -22,8 +22,7 @@ import { listConsumeQueues } from '../../engine/queue/consume-queue-store.ts'
 import type { TimeBoundary } from '../../engine/queue/queue-time-search.ts'
 import { queuesPlace } from '../../engine/queue/queues-place.ts'
 import type { ReadableQueue } from '../../engine/queue/readable-queue.ts'
-import type { GetResult } from '../../engine/read/get-result.ts'
-import { type GetRequest, type MessageReader } from '../../engine/read/message-reader.ts'
+import type { GetRequest } from '../../engine/read/resident-reader.ts'
 import { MessageStore } from '../../engine/store/message-store.ts'
 import {
   changeStoreConfig,
@@ -257,10 +256,6 @@ export class ThreadedStore extends Lifecycle {
     return this.#store.lastRecordOffset
   }
 
-  get reader(): MessageReader {
-    return this.#store.reader
-  }
-
   /** @internal */
   get topicNames(): MessageStore['topicNames'] {
     return this.#store.topicNames
@@ -365,13 +360,8 @@ export class ThreadedStore extends Lifecycle {
     return this.#store.log.append(source, tail)
   }
 
-  /** Reads messages of a queue, starting at an offset. */
-  get(topic: string, queueId: number, request: GetRequest, result: GetResult): void {
-    this.#store.get(topic, queueId, request, result)
-  }
-
   /**
-   * Reads like {@link get}, but waits for the disk when necessary, and copies the records.
+   * Copies messages of a queue, starting at an offset. It waits for the disk when necessary.
    * @throws {StoreError} `STORE_IO_FAILED`
    */
   read(topic: string, queueId: number, request: GetRequest): Promise<ReadResult> {
@@ -497,16 +487,6 @@ export class ThreadedStore extends Lifecycle {
     const deleted = this.progress.unlessPaused(() => this.deletions.delete(topic, offset))
     this.wantFlush(this.log.writtenOffset)
     await deleted
-  }
-
-  /** @deprecated Use the admin request `deleteExpiredCommitLog`. */
-  deleteExpired(): void {
-    this.retention.deleteExpired()
-  }
-
-  /** @deprecated Queues and index are trimmed after each deletion of a segment. */
-  trimQueues(): void {
-    this.retention.trim()
   }
 
   /** Deletes a queue, because a record that is copied next has the queue offset 0 again. */

@@ -8,7 +8,6 @@ import {
   GetStatus,
   type NowOrLater,
   type QueueRecords,
-  type ReadStatus,
   type Reads,
   type Store,
   type StoreListener,
@@ -188,7 +187,7 @@ export class PullHandler implements PullServer, StoreListener, Capability {
     this.#parts.stats.pulledTo(group, topic, queueId, nextBeginOffset)
   }
 
-  #noRecords({ topic, queueId }: Pull, status: ReadStatus, nextBeginOffset: number): QueueRecords {
+  #noRecords({ topic, queueId }: Pull, status: GetStatus, nextBeginOffset: number): QueueRecords {
     const { store } = this.#parts
     const minOffset = store.reads.minOffsetSync(topic, queueId)
     const maxOffset = store.maxQueueOffset(topic, queueId)

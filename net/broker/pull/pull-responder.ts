@@ -7,7 +7,6 @@ import {
   GetStatus,
   type Leases,
   type QueueRecords,
-  type ReadStatus,
 } from '../../../workers/store/store.ts'
 import {
   buildPullResponseHead,
@@ -24,7 +23,7 @@ const REMARKS = Object.fromEntries(
   Object.values(GetStatus).map((status) => [status, asciiBytes(status)]),
 ) as Readonly<Record<GetStatus, Uint8Array>>
 
-const CODES: Readonly<Record<ReadStatus, number>> = {
+const CODES: Readonly<Record<GetStatus, number>> = {
   FOUND: ResponseCode.SUCCESS,
   NO_MATCHED_MESSAGE: ResponseCode.PULL_RETRY_IMMEDIATELY,
   MESSAGE_WAS_REMOVING: ResponseCode.PULL_RETRY_IMMEDIATELY,
@@ -38,7 +37,7 @@ const CODES: Readonly<Record<ReadStatus, number>> = {
 }
 
 /** The response code for a status (PullMessageProcessor.composeResponseHeader). */
-export function pullResponseCode(status: ReadStatus, askedOffset: number): number {
+export function pullResponseCode(status: GetStatus, askedOffset: number): number {
   const isEmptyQueue =
     status === GetStatus.NO_MATCHED_LOGIC_QUEUE || status === GetStatus.NO_MESSAGE_IN_QUEUE
   if (isEmptyQueue && askedOffset !== 0) return ResponseCode.PULL_OFFSET_MOVED

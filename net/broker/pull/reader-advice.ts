@@ -11,7 +11,7 @@ export interface ReaderAdvice {
   readonly isBehind: boolean
   /** The id of the broker that keeps the readers' positions: the master, unless that is away. */
   readonly keeperId: number
-  /** The id of the broker to read from next. @param isFarBehind see `GetResult` */
+  /** The id of the broker to read from next. @param isFarBehind see `QueueRecords` */
   brokerFor(group: string, isFarBehind: boolean): number
 }
 

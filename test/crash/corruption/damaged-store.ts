@@ -6,7 +6,8 @@ import { decodeMessage, type StoredMessage } from '../../../engine/format/stored
 import { queryIndex } from '../../../engine/queue/index-query.ts'
 import { searchQueueByTime } from '../../../engine/queue/queue-time-search.ts'
 import type { StoreOptions } from '../../../engine/store/store-options.ts'
-import { messagesOf, SteppedStore } from '../../helpers/stepped-store.ts'
+import { messagesOf } from '../../helpers/stepped-reader.ts'
+import { SteppedStore } from '../../helpers/stepped-store.ts'
 
 const POSITIVE = 0x7fff_ffff
 /** Allowed error codes. A log of zeros counts as missing. */
@@ -124,13 +125,11 @@ function readKey(store: StoreToRead, stepped: SteppedStore, topic: string, key: 
     countMax: 1000,
   })
   for (const offset of physicalOffsets) {
-    const slice = stepped.store.reader.slice(offset)
-    if (slice === undefined) continue
-    const { segment, start, lengthBytes } = slice
+    const { segments, writtenOffset } = stepped.store.log
+    const segment = segments.find(offset)
+    if (segment === undefined || offset >= writtenOffset) continue
     try {
-      decodeMessage(segment.region.bytes.subarray(start, start + lengthBytes), 0, {
-        checkCrc: true,
-      })
+      decodeMessage(segment.region.bytes, offset - segment.startOffset, { checkCrc: true })
     } catch (error) {
       // The index refers to a damaged record, which the store does not return.
       if (!(error instanceof StoreError)) throw error

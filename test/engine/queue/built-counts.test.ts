@@ -8,7 +8,8 @@ import { segmentPath } from '../../../engine/file/store-layout.ts'
 import { BuiltCounts } from '../../../engine/queue/built-counts.ts'
 import { unitBytesOf } from '../../../engine/queue/consume-queue-files.ts'
 import { MemoryDisk } from '../../helpers/memory-disk/memory-disk.ts'
-import { messagesOf, SteppedStore } from '../../helpers/stepped-store.ts'
+import { messagesOf } from '../../helpers/stepped-reader.ts'
+import { SteppedStore } from '../../helpers/stepped-store.ts'
 
 const OPTIONS = {
   segmentBytes: 8192,

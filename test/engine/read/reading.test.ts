@@ -11,13 +11,13 @@ import {
 } from '../../../engine/format/record-format.ts'
 import { searchQueueByTime } from '../../../engine/queue/queue-time-search.ts'
 import { ANSWER_LIMITS } from '../../../engine/read/answer-limits.ts'
-import type { GetResult } from '../../../engine/read/get-result.ts'
 import { GetStatus } from '../../../engine/read/get-status.ts'
 import { TagsFilter } from '../../../engine/read/message-filter.ts'
 import { CACHED_MS } from '../../../engine/read/resident-blocks.ts'
 import type { StoreOptions } from '../../../engine/store/store-options.ts'
 import { MemoryDisk } from '../../helpers/memory-disk/memory-disk.ts'
-import { messagesOf, SteppedStore } from '../../helpers/stepped-store.ts'
+import { COLD, messagesOf, type SteppedRead } from '../../helpers/stepped-reader.ts'
+import { SteppedStore } from '../../helpers/stepped-store.ts'
 
 const ROOT = '/store'
 const SEGMENT_BYTES = 8 * 1024
@@ -60,6 +60,11 @@ function clock(): { later(): void } {
   }
 }
 
+function firstSpan(stepped: SteppedStore, queueOffset: number, messageCountMax = 32) {
+  const span = stepped.get(queueOffset, { messageCountMax }).spans[0]!
+  return { ...span, segment: stepped.store.log.segments.find(span.physicalOffset)! }
+}
+
 const CORRUPT = expect.objectContaining({ code: 'STORE_RECORD_CORRUPT' })
 
 interface FoundRecord {
@@ -71,15 +76,14 @@ interface FoundRecord {
 
 /** A record of queue 0 whose segment was dropped from memory and read from the disk again. */
 function leftMemory(stepped: SteppedStore, queueOffset: number): FoundRecord {
-  const [slice] = stepped.get(queueOffset, { messageCountMax: 1 }).slices
-  const { segment, start } = slice!
+  const { segment, start } = firstSpan(stepped, queueOffset, 1)
   const { bytes } = segment.region
   const view = createRecordView()
   readRecord(bytes, start, bytes.length, view, { checkCrc: true })
   const time = clock()
   time.later()
   const isResident = vi.spyOn(segment.region, 'isResident').mockReturnValue(false)
-  expect(stepped.get(queueOffset).status).toBe(GetStatus.COLD)
+  expect(stepped.get(queueOffset).status).toBe(COLD)
   isResident.mockRestore()
   time.later()
   const flipTopic = (): void => {
@@ -96,7 +100,7 @@ describe('a written message that is not built yet', () => {
     return stepped
   }
 
-  function offsets(result: GetResult): number[] {
+  function offsets(result: SteppedRead): number[] {
     return messagesOf(result).map(({ queueOffset }) => queueOffset)
   }
 
@@ -163,21 +167,20 @@ describe('a read by queue offset', () => {
     expect([result.nextBeginOffset, result.minOffset, result.maxOffset]).toEqual([8, 0, 40])
   })
 
-  it('returns adjacent records as one slice', () => {
+  it('returns adjacent records as one span', () => {
     const { stepped } = filled(10)
-    expect(stepped.get(0, { messageCountMax: 10 }).slices).toHaveLength(1)
+    expect(stepped.get(0, { messageCountMax: 10 }).spans).toHaveLength(1)
   })
 
   it('returns ranges that are not in memory instead of waiting for them', () => {
     const { stepped } = filled(10)
-    const whole = stepped.get(0, { messageCountMax: 10 })
-    const { segment, start, lengthBytes } = whole.slices[0]!
+    const { segment, start, lengthBytes } = firstSpan(stepped, 0, 10)
     const time = clock()
     const isResident = vi.spyOn(segment.region, 'isResident').mockReturnValue(false)
     expect(stepped.get(0, { messageCountMax: 10 }).status).toBe(GetStatus.FOUND)
     time.later()
     const cold = stepped.get(0, { messageCountMax: 10 })
-    expect([cold.status, cold.nextBeginOffset]).toEqual([GetStatus.COLD, 0])
+    expect(cold.status).toBe(COLD)
     expect(cold.coldRanges).toEqual([{ path: segment.path, position: start, lengthBytes }])
     isResident.mockRestore()
     expect(stepped.get(0, { messageCountMax: 10 }).messageCount).toBe(10)
@@ -189,10 +192,10 @@ describe('a read by queue offset', () => {
       consumeQueueFileBytes: 20 * 100,
       segmentBytes: 64 * 1024,
     })
-    stepped.store.reader.limits = { ...ANSWER_LIMITS, inMemory: { countMax: 100, bytesMax: 1e6 } }
+    stepped.reader.limits = { ...ANSWER_LIMITS, inMemory: { countMax: 100, bytesMax: 1e6 } }
     const all = { messageCountMax: 100 }
-    const { segment } = stepped.get(0, all).slices[0]!
-    const startOf = (offset: number): number => stepped.get(offset).slices[0]!.start
+    const { segment } = firstSpan(stepped, 0, 100)
+    const startOf = (offset: number): number => firstSpan(stepped, offset).start
     const [awaitedEnd, laterEnd] = [startOf(32), startOf(70)]
     let residentEnd = 0
     clock().later()
@@ -207,23 +210,23 @@ describe('a read by queue offset', () => {
 
   it('asks the source once for the records of a block, and never reads beyond a segment', () => {
     const { stepped } = filled(100, 100, { ...OPTIONS, consumeQueueFileBytes: 20 * 100 })
-    stepped.store.reader.limits = { ...ANSWER_LIMITS, inMemory: { countMax: 100, bytesMax: 1e6 } }
+    stepped.reader.limits = { ...ANSWER_LIMITS, inMemory: { countMax: 100, bytesMax: 1e6 } }
     clock()
-    const find = vi.spyOn(stepped.store.reader.parts.source, 'find')
+    const find = vi.spyOn(stepped.reader.parts.source, 'find')
     const result = stepped.get(0, { messageCountMax: 100 })
     const offsets = messagesOf(result).map(({ queueOffset }) => queueOffset)
     expect(offsets).toEqual(Array.from({ length: 100 }, (_, offset) => offset))
-    expect(result.slices.map(({ start }) => start)).toEqual([0, 0, 0])
+    expect(result.spans.map(({ start }) => start)).toEqual([0, 0, 0])
     expect(find).toHaveBeenCalledTimes(3)
   })
 
   it('does not look into a record that is not in memory', () => {
     const { stepped } = filled(10)
-    const { segment } = stepped.get(0).slices[0]!
+    const { segment } = firstSpan(stepped, 0)
     const filter = { matchesTagsCode: () => true, matchesRecord: vi.fn<() => boolean>(() => false) }
     clock().later()
     const isResident = vi.spyOn(segment.region, 'isResident').mockReturnValue(false)
-    expect(stepped.get(0, { messageCountMax: 5, filter }).status).toBe(GetStatus.COLD)
+    expect(stepped.get(0, { messageCountMax: 5, filter }).status).toBe(COLD)
     expect(filter.matchesRecord).not.toHaveBeenCalled()
     isResident.mockRestore()
     expect(stepped.get(0, { messageCountMax: 5, filter }).status).toBe(GetStatus.NO_MATCHED_MESSAGE)
@@ -245,7 +248,7 @@ describe('a read by queue offset', () => {
 
   it('checks a recent record each time it comes back from the disk', () => {
     const { stepped } = filled(10)
-    const { segment, start } = stepped.get(0, { messageCountMax: 1 }).slices[0]!
+    const { segment, start } = firstSpan(stepped, 0, 1)
     const time = clock()
     const rot = (): void => {
       segment.region.bytes[start + 90]! ^= 1
@@ -253,7 +256,7 @@ describe('a read by queue offset', () => {
     const leave = (): void => {
       time.later()
       const isResident = vi.spyOn(segment.region, 'isResident').mockReturnValue(false)
-      expect(stepped.get(0).status).toBe(GetStatus.COLD)
+      expect(stepped.get(0).status).toBe(COLD)
       isResident.mockRestore()
       time.later()
     }
@@ -307,11 +310,11 @@ describe('a read by queue offset', () => {
 
   it('also checks records that were read from the disk along with the requested ones', () => {
     const { stepped } = filled(40)
-    const { segment, start } = stepped.get(20, { messageCountMax: 1 }).slices[0]!
+    const { segment, start } = firstSpan(stepped, 20, 1)
     const time = clock()
     time.later()
     const isResident = vi.spyOn(segment.region, 'isResident').mockReturnValue(false)
-    expect(stepped.get(0, { messageCountMax: 1 }).status).toBe(GetStatus.COLD)
+    expect(stepped.get(0, { messageCountMax: 1 }).status).toBe(COLD)
     isResident.mockRestore()
     segment.region.bytes[start + 90]! ^= 1
     expect(() => stepped.get(20)).toThrow(expect.objectContaining({ code: 'STORE_RECORD_CORRUPT' }))
@@ -319,7 +322,7 @@ describe('a read by queue offset', () => {
 
   it('checks records that are loaded during the read', () => {
     const { stepped } = filled(40)
-    const { segment } = stepped.get(0, { messageCountMax: 1 }).slices[0]!
+    const { segment } = firstSpan(stepped, 0, 1)
     const time = clock()
     time.later()
     const inspect = (buffer: Buffer, start: number): boolean => buffer[start + 90] === 0
@@ -327,7 +330,7 @@ describe('a read by queue offset', () => {
     const answers = [false, false]
     vi.spyOn(segment.region, 'isResident').mockImplementation(() => answers.shift() ?? true)
     const cold = stepped.get(0, { messageCountMax: 1, filter })
-    expect([cold.status, cold.nextBeginOffset]).toEqual([GetStatus.COLD, 0])
+    expect(cold.status).toBe(COLD)
     expect(cold.coldRanges).toHaveLength(1)
     time.later()
     const warm = stepped.get(0, { messageCountMax: 1, filter })
@@ -381,16 +384,6 @@ describe('a read by queue offset', () => {
     const [oldest] = messagesOf(stepped.get(result.nextBeginOffset))
     expect(oldest?.physicalOffset).toBe(gone?.endOffset)
     expect(result.minOffset).toBe(oldest?.queueOffset)
-  })
-
-  it('finds records by physical offset only inside the log', () => {
-    const { stepped } = filled(3)
-    const { reader, log } = stepped.store
-    expect(reader.slice(0)?.lengthBytes).toBeGreaterThan(100)
-    expect(reader.slice(log.writtenOffset)).toBeUndefined()
-    expect(reader.slice(-1)).toBeUndefined()
-    expect(reader.slice(1e12)).toBeUndefined()
-    expect(reader.slice(0, SEGMENT_BYTES + 1)).toBeUndefined()
   })
 })
 

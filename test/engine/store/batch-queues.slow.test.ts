@@ -10,7 +10,8 @@ import { GetStatus } from '../../../engine/read/get-status.ts'
 import { TagsFilter } from '../../../engine/read/message-filter.ts'
 import { MemoryDisk } from '../../helpers/memory-disk/memory-disk.ts'
 import { SeededRandom } from '../../helpers/seeded-random.ts'
-import { messagesOf, SteppedStore } from '../../helpers/stepped-store.ts'
+import { COLD, messagesOf } from '../../helpers/stepped-reader.ts'
+import { SteppedStore } from '../../helpers/stepped-store.ts'
 
 const ROOT = '/store'
 const UNITS_IN_FILE = 4
@@ -118,7 +119,7 @@ describe('a queue that keeps batches whole', () => {
     fill(stepped, 30)
     const cached = vi.spyOn(disk, 'readCached').mockReturnValue(-1)
     const { status, coldRanges } = stepped.get(20)
-    expect(status).toBe(GetStatus.COLD)
+    expect(status).toBe(COLD)
     expect(coldRanges).toHaveLength(1)
     const { path, position, lengthBytes } = coldRanges[0]!
     expect(path.startsWith(FOLDER)).toBe(true)

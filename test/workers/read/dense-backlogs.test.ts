@@ -92,7 +92,7 @@ it.each([
 })
 
 it('asks no queue file how far a backlog in the tier reaches', () => {
-  const { parts } = stepped.store.reader
+  const { parts } = stepped.reader
   const source = Object.create(parts.source, { history: { value: { minOffsetOf: () => 0 } } })
   const reader = new ResidentReader({ ...parts, source })
   const queue = stepped.store.readableQueue('T', 0)

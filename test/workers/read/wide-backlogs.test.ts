@@ -96,7 +96,7 @@ it('verifies only those records of a read that lie before its verified regions',
   const verifiedOffset = offsets[10 * QUEUE_COUNT]!
   coldDisk(stepped)
   region.isResident = () => true
-  stepped.store.reader.parts.source.distrust(0, OPTIONS.segmentBytes)
+  stepped.store.readerParts.source.distrust(0, OPTIONS.segmentBytes)
   const reader = new StoreReader(stepped.store, async () => false, silentLogger)
   const request = { queueOffset: 0, messageCountMax: 32 }
   // This finds the blocks of the next read in memory.

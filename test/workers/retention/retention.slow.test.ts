@@ -12,7 +12,6 @@ import { createRecordSource } from '../../../engine/format/record-encoder.ts'
 import { messagesIn } from '../../../engine/format/stored-message.ts'
 import { AppendOutcome } from '../../../engine/log/append-outcome.ts'
 import type { LogSegment } from '../../../engine/log/log-segment.ts'
-import { createGetResult } from '../../../engine/read/get-result.ts'
 import { GetStatus } from '../../../engine/read/get-status.ts'
 import { type StoreListener, ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import { isPortableRun } from '../../helpers/portable-run.ts'
@@ -113,19 +112,18 @@ describe('segments that have expired', () => {
     expect(await bodies(again)).toEqual(numbers(min, 103))
   })
 
-  it.skipIf(isPortableRun)('give a consumer the offset to continue with', async () => {
+  it('give a consumer the offset to continue with', async () => {
     using folder = temporaryFolder('retention')
     await using store = await ThreadedStore.open(folder.path, OPTIONS)
     await fill(store, 0, 60)
     await deleteAll(store)
     const min = store.minQueueOffset('T', 0)
-    const result = createGetResult()
     for (const queueOffset of [0, min - 1]) {
-      store.get('T', 0, { queueOffset, messageCountMax: 1 }, result)
+      const result = await store.read('T', 0, { queueOffset, messageCountMax: 1 })
       expect(result.status).toBe(GetStatus.OFFSET_TOO_SMALL)
       expect(result.nextBeginOffset).toBe(min)
     }
-    store.get('T', 0, { queueOffset: min, messageCountMax: 1 }, result)
+    const result = await store.read('T', 0, { queueOffset: min, messageCountMax: 1 })
     expect(result.status).toBe(GetStatus.FOUND)
   })
 
@@ -173,11 +171,9 @@ describe.skipIf(isPortableRun)('an expired segment with readers', () => {
     using folder = temporaryFolder('retention')
     await using store = await ThreadedStore.open(folder.path, OPTIONS)
     await fill(store, 0, 40)
-    const result = createGetResult()
-    store.get('T', 0, { queueOffset: 0, messageCountMax: 4 }, result)
-    const [slice] = result.slices
-    if (slice === undefined) throw new Error('there is a message')
-    const { segment, start, lengthBytes } = slice
+    const { spans } = await store.reads.queue('T', 0, { queueOffset: 0, messageCountMax: 4 })
+    const { physicalOffset, start, lengthBytes } = spans[0]!
+    const segment = store.log.segments.find(physicalOffset)!
     const { region } = segment
     region.retain()
     const bytes = region.bytes.subarray(start, start + lengthBytes)

@@ -7,6 +7,7 @@
 
 import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest'
+import { ResidentReader } from '../../../../engine/read/resident-reader.ts'
 import { silentLogger } from '../../../../engine/base/logger.ts'
 import { MIB } from '../../../../engine/base/units.ts'
 import { hostOf } from '../../../../engine/format/host.ts'
@@ -145,7 +146,7 @@ describe('a query', () => {
 
   test('of a queue that has its first message begins there, in memory or not', async () => {
     append()
-    vi.spyOn(store.reader, 'isCountedAsHot').mockReturnValue(false)
+    using _ = vi.spyOn(ResidentReader.prototype, 'isCountedAsHot').mockReturnValue(false)
     await vi.waitFor(() => expect(store.reputOffset).toBe(store.log.appendedOffset), 5_000)
     expect(offsetIn(await query())).toBe('0')
   })
