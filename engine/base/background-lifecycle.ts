@@ -11,6 +11,7 @@ const opened = new Set<BackgroundLifecycle>()
  * nothing left to do, and closes it then.
  */
 export abstract class BackgroundLifecycle extends Lifecycle {
+  /** @internal */
   protected readonly hold = new ProcessHold()
 
   constructor() {

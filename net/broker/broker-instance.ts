@@ -12,7 +12,6 @@ import type { GroupView } from '../controller/replica-rules.ts'
 import { startExporter } from '../metrics/metrics-exporter.ts'
 import { CLUSTER_REQUESTS } from '../protocol/cluster-requests.ts'
 import { type HealthCheck, STARTING, STOPPING } from '../protocol/health.ts'
-import type { TopicConfig } from '../protocol/topic-config.ts'
 import { formatAddress } from '../remoting/address.ts'
 import type { Http2Handler } from '../remoting/remoting-options.ts'
 import { type PausedCounts, RemotingServer } from '../remoting/remoting-server.ts'
@@ -198,25 +197,6 @@ export class BrokerInstance extends Lifecycle implements Instance {
   /** `host:port` under which it is registered with the name servers. */
   get address(): string {
     return formatAddress(this.config.brokerIP1, this.port)
-  }
-
-  /**
-   * Calls `listener` with every topic that is created by its first message, and which only this
-   * broker then has.
-   */
-  onTopicMade(listener: (config: TopicConfig) => void): void {
-    this.#parts?.topics.onMade(listener)
-  }
-
-  /** Creates a topic that another broker has, unless there is one of its name. */
-  addTopic(config: TopicConfig): void {
-    const topics = this.#parts?.topics
-    if (topics === undefined || topics.find(config.topicName) !== undefined) return
-    const { topicName, writeQueueNums } = config
-    this.#logger.info(
-      `topic ${topicName} with ${writeQueueNums} queues is created as on another broker`,
-    )
-    topics.put(config)
   }
 
   /**

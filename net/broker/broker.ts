@@ -6,16 +6,13 @@ import { type Logger, silentLogger } from '../../engine/base/logger.ts'
 import type { Clock } from '../../engine/base/real-timers.ts'
 import { requestFileAccess } from '../../engine/file/file-access.ts'
 import { withStoreCode } from '../../engine/file/system-failure.ts'
-import type { ThreadedStoreOptions } from '../../workers/store/threaded-store.ts'
-import type { GroupView } from '../controller/replica-rules.ts'
+import type { GetRequest } from '../../engine/read/resident-reader.ts'
+import type { ReadResult, ThreadedStore, ThreadedStoreOptions } from '../../workers/store/threaded-store.ts'
 import { type HealthCheck, STARTING, STOPPING } from '../protocol/health.ts'
-import type { TopicConfig } from '../protocol/topic-config.ts'
 import { exposureWarnings } from '../remoting/exposure.ts'
 import type { ThreadServerOptions } from '../web/thread-messages.ts'
 import { unprotectedPorts } from './access/unprotected-ports.ts'
 import { BrokerInstance } from './broker-instance.ts'
-import type { BrokerStore } from './broker-store.ts'
-import type { GroupMember, MemberLog } from './failover/group-member.ts'
 import { acknowledgementText } from './options/acknowledgement-text.ts'
 import type { BrokerConfigFile } from './options/broker-config.ts'
 import type { BrokerConfig, BrokerOptions } from './options/broker-options.ts'
@@ -41,16 +38,24 @@ export interface BrokerExtras {
    * @default the slave cuts its log, and goes on
    */
   readonly onDiverged?: ((divergence: Divergence) => void) | undefined
-  /** @deprecated Has no effect: `enableControllerMode` makes a broker join its group. */
-  readonly member?: GroupMember | undefined
 }
+
+/** The part of a broker's store that programs see. */
+interface StoreOwner {
+  /** A broker that is demoted, or cuts its log, closes its store and opens another one. */
+  readonly store: {
+    /** Copies messages of a queue, starting at an offset. @throws `STORE_IO_FAILED` */
+    read(topic: string, queueId: number, request: GetRequest): Promise<ReadResult>
+  }
+}
+
+export interface Broker extends StoreOwner {}
 
 /** A running broker: a master, a slave, or a member of a group whose master a controller elects. */
 export class Broker extends Lifecycle {
   readonly #extras: BrokerExtras
   readonly #roles: RoleMachine<BrokerInstance>
   /** What callers have set up, to repeat it when the broker opens again. */
-  readonly #topicListeners: ((config: TopicConfig) => void)[] = []
   readonly #webServers: ThreadServerOptions[] = []
 
   /**
@@ -101,11 +106,8 @@ export class Broker extends Lifecycle {
     return this.#roles.instance.config
   }
 
-  /**
-   * A broker that is demoted, or cuts its log, closes its store and opens another one.
-   * @deprecated Exposes the store's internals. It keeps working, but prefer a client.
-   */
-  get store(): BrokerStore {
+  /** @internal Published with the type in {@link StoreOwner}. */
+  get store(): ThreadedStore {
     return this.#roles.instance.store
   }
 
@@ -148,20 +150,7 @@ export class Broker extends Lifecycle {
   }
 
   /**
-   * Calls `listener` with every topic that is created by its first message, and which only this
-   * broker then has.
-   */
-  onTopicMade(listener: (config: TopicConfig) => void): void {
-    this.#topicListeners.push(listener)
-  }
-
-  /** Creates a topic that another broker has, unless there is one of its name. */
-  addTopic(config: TopicConfig): void {
-    this.#roles.instance.addTopic(config)
-  }
-
-  /**
-   * Serves HTTP from a thread until the broker closes, with the metrics among its routes.
+   * @internal Serves HTTP from a thread until the broker closes, with the metrics among its routes.
    * @returns the port
    * @throws {WebError} `WEB_LISTEN_FAILED`, `WEB_THREAD_FAILED`
    */
@@ -187,16 +176,6 @@ export class Broker extends Lifecycle {
     return this.#roles.lead()
   }
 
-  /** @deprecated The broker hears from its controllers by itself. */
-  groupChanged(before: GroupView, after: GroupView): void {
-    this.#roles.instance.groupChanged(before, after)
-  }
-
-  /** @deprecated The broker tells its controllers by itself. */
-  get memberLog(): MemberLog {
-    return this.#roles.instance.memberLog
-  }
-
   protected override drain(): Promise<void> {
     return this.#roles.close()
   }
@@ -208,9 +187,6 @@ export class Broker extends Lifecycle {
   async #openInstance(config: BrokerConfig, links: InstanceLinks): Promise<BrokerInstance> {
     const { onDiverged = links.onDiverged, logger } = this.#extras
     const instance = await BrokerInstance.start(config, { ...this.#extras, ...links, onDiverged })
-    instance.onTopicMade((topic) => {
-      for (const listener of this.#topicListeners) listener(topic)
-    })
     for (const options of this.#webServers) {
       instance.serveWeb(options).catch((error: unknown) => {
         logger?.error(`port ${options.port} is no longer served: ${describeError(error)}`)

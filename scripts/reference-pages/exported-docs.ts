@@ -139,7 +139,7 @@ function memberOf(
       if (doc.text === '') return []
       return [{ ...base, signature: annotationOf(file, node.typeAnnotation), isMethod: false }]
     case 'MethodDefinition': {
-      if (node.kind === 'constructor' || /^$|^@(internal|ignore)/.test(doc.text)) return []
+      if (node.kind === 'constructor' || /^$|^@internal/.test(doc.text)) return []
       const { params, returnType } = node.value
       if (node.kind === 'get') {
         return [{ ...base, signature: annotationOf(file, returnType), isMethod: false }]
@@ -212,7 +212,7 @@ function docAt(file: SourceFile, start: number): DocText {
     paragraphsOf(tags.find((tag) => tag.startsWith(name))?.slice(name.length) ?? '')
   return {
     text: paragraphsOf(
-      text.replaceAll(/@param (\w+)/g, '`$1`:').replace('@deprecated', 'Deprecated.'),
+      text.replaceAll(/@param (\w+)/g, '`$1`:'),
     ),
     defaultText: tagOf('@default'),
     throwsText: tagOf('@throws').replace(/^\{(Client|Store)Error\} /, ''),

@@ -77,10 +77,7 @@ export class LogStore extends BackgroundLifecycle {
   readonly #logger: LimitedLogger
   #positions!: Positions
 
-  /**
-   * @ignore
-   * @deprecated Exposes the store's internals. It keeps working, but prefer {@link openStore}.
-   */
+  /** @internal */
   static async open(store: ThreadedStore, { logger }: LogStoreOptions): Promise<LogStore> {
     const opened = new LogStore(store, logger ?? silentLogger)
     try {

@@ -98,7 +98,6 @@ export class TopicConfigs implements Capability {
   /** System topics of this broker, including those with the cluster's and the broker's names. */
   readonly #systemNames = new Set<string>()
   readonly #listeners: ((topic: string) => void)[] = []
-  readonly #madeListeners: ((config: TopicConfig) => void)[] = []
   /** Whether there was a saved table at the start. */
   readonly hadTable: boolean
   #marks: StoreMarks
@@ -295,11 +294,6 @@ export class TopicConfigs implements Capability {
     this.#listeners.push(listener)
   }
 
-  /** Calls `listener` with every topic that is created by its first message. */
-  onMade(listener: (config: TopicConfig) => void): void {
-    this.#madeListeners.push(listener)
-  }
-
   /**
    * Creates a topic for its first message, from the default topic that the sender names
    * (createTopicInSendMessageMethod).
@@ -318,14 +312,12 @@ export class TopicConfigs implements Capability {
       `topic ${topic} with ${count} queues is created from ${defaultTopic} ` +
         `for ${request.remoteAddress}`,
     )
-    const made = this.put({
+    return this.put({
       ...topicConfig(topic, count, parent.config.perm & ~PERM_INHERIT),
       attributes: new Map(request.attributes),
       topicFilterType: parent.config.topicFilterType,
       topicSysFlag: request.isUnit ? unitFlagOf(topic) : 0,
     })
-    for (const listener of this.#madeListeners) listener(made.config)
-    return made
   }
 
   /**

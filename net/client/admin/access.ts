@@ -51,6 +51,7 @@ export interface AclFilter {
 export class AccessAdmin {
   readonly #calls: AdminCalls
 
+  /** @internal */
   constructor(calls: AdminCalls) {
     this.#calls = calls
   }

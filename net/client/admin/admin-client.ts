@@ -21,10 +21,7 @@ import { RateLimitAdmin } from './rate-limits.ts'
 import { TopicAdmin } from './topics.ts'
 
 /** Response of a broker to `ask`. */
-export interface BrokerResponse extends RemotingCommand {
-  /** @deprecated Always undefined: `extFields` has every field of a response. */
-  readonly extFieldsJson?: string | undefined
-}
+export type BrokerResponse = RemotingCommand
 
 /**
  * Administers a cluster of Agena's or Apache RocketMQ's brokers.

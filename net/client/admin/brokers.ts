@@ -19,6 +19,7 @@ const STATE_TIMEOUT_MS = 10_000
 export class BrokerAdmin {
   readonly #calls: AdminCalls
 
+  /** @internal */
   constructor(calls: AdminCalls) {
     this.#calls = calls
   }

@@ -50,6 +50,7 @@ export interface ElectedMaster extends HeaderOf<typeof MasterHeader> {
 export class ControllerAdmin {
   readonly #calls: AdminCalls
 
+  /** @internal */
   constructor(calls: AdminCalls) {
     this.#calls = calls
   }

@@ -122,6 +122,7 @@ export interface RunningInfoOptions {
 export class GroupAdmin {
   readonly #calls: AdminCalls
 
+  /** @internal */
   constructor(calls: AdminCalls) {
     this.#calls = calls
   }

@@ -111,6 +111,7 @@ export class MessageAdmin {
   readonly #calls: AdminCalls
   readonly #query: MessageQuery
 
+  /** @internal */
   constructor(instance: ClientInstance, calls: AdminCalls) {
     this.#instance = instance
     this.#calls = calls

@@ -28,6 +28,7 @@ export interface StoredText {
 export class NameServerAdmin {
   readonly #calls: AdminCalls
 
+  /** @internal */
   constructor(calls: AdminCalls) {
     this.#calls = calls
   }

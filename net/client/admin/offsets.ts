@@ -57,6 +57,7 @@ export class OffsetAdmin {
   readonly #topics: TopicAdmin
   readonly #queues: QueueOffsets
 
+  /** @internal */
   constructor(instance: ClientInstance, calls: AdminCalls) {
     this.#calls = calls
     this.#groups = new GroupAdmin(calls)

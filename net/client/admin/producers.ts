@@ -13,6 +13,7 @@ import { brokersOfTopic } from './topic-brokers.ts'
 export class ProducerAdmin {
   readonly #calls: AdminCalls
 
+  /** @internal */
   constructor(calls: AdminCalls) {
     this.#calls = calls
   }

@@ -21,6 +21,7 @@ import type { AdminCalls, BrokerTarget } from './admin-calls.ts'
 export class RateLimitAdmin {
   readonly #calls: AdminCalls
 
+  /** @internal */
   constructor(calls: AdminCalls) {
     this.#calls = calls
   }

@@ -82,6 +82,7 @@ const TEMPLATE_TOPIC = 'TBW102'
 export class TopicAdmin {
   readonly #calls: AdminCalls
 
+  /** @internal */
   constructor(calls: AdminCalls) {
     this.#calls = calls
   }

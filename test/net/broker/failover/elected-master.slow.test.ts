@@ -1,6 +1,7 @@
 /** Brokers whose master a controller elects: what is acknowledged stays, and clients go on. */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { expect, it, vi } from 'vitest'
+import { BrokerInstance } from '../../../../net/broker/broker-instance.ts'
 import { messagesIn } from '../../../../engine/format/stored-message.ts'
 import { SlaveFeed } from '../../../../net/broker/replication/slave-feed.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
@@ -159,8 +160,10 @@ it.each([
 })
 
 it('a slave is as patient with a silent master as the controller', async () => {
+  using starts = vi.spyOn(BrokerInstance, 'start')
   await using group = await BrokerGroup.start([], { names: ['one', 'two'] })
-  const slave = group.broker('two')
+  const instances = starts.mock.settledResults.map(({ value }): BrokerInstance => value)
+  const slave = instances.find(({ store }) => store === group.broker('two').store)!
   await until(() => slave.memberLog.isMasterHeard)
   using beats = vi.spyOn(SlaveFeed.prototype, 'beat').mockReturnValue()
   // Half a second, which is too long for the default timeout.
