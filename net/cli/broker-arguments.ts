@@ -19,7 +19,6 @@ export interface BrokerArguments extends EnvironmentArguments, LogArguments, Pro
   /** Only of `agena broker`. */
   readonly slaveOf?: string
   readonly config?: string
-  readonly keepUndelivered?: boolean
   readonly set: readonly string[]
 }
 
@@ -57,7 +56,6 @@ export function withBrokerOptions(command: Command): Command {
         .env('AGENA_SHARDS'),
     )
     .option('-c, --config <file>', "a Java broker's broker.conf")
-    .option('--keep-undelivered', 'has no effect')
     .addOption(setOption())
   return withLogOptions(withProbeOptions(withSettings))
 }
@@ -105,7 +103,6 @@ function namedSettings(options: BrokerArguments): string[] {
     bindAddress: options.host,
     listenPort: options.brokerPort,
     slaveOf: options.slaveOf,
-    undeliveredMessages: options.keepUndelivered === true ? 'keep' : undefined,
     ...logSettings(options),
   }
   return Object.entries(named)

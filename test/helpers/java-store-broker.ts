@@ -19,6 +19,6 @@ export function startOnJavaStore(
     dataDirectory: directory,
     namesrvPort: 0,
     brokerPort: 0,
-    broker: { store, undeliveredMessages: 'keep', ...options },
+    broker: { store, ...options },
   })
 }

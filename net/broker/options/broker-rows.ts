@@ -399,6 +399,4 @@ export const BROKER_ROWS = {
   /** Folder of the store and of the broker's tables.
    *  @default `store` in the user's home */
   storeDirectory: fixed(text, undefined, 'storePathRootDir'),
-  /** Has no effect: a store with data that Agena cannot deliver is rejected at the start. */
-  undeliveredMessages: fixed(oneOf('refuse', 'keep'), 'refuse'),
 }

@@ -347,7 +347,4 @@ export interface DescribedBrokerOptions extends Options {
   /** Folder of the store and of the broker's tables.
    *  @default `store` in the user's home */
   readonly storeDirectory?: Options['storeDirectory']
-  /** Has no effect: a store with data that Agena cannot deliver is rejected at the start.
-   *  @default 'refuse' */
-  readonly undeliveredMessages?: Options['undeliveredMessages']
 }

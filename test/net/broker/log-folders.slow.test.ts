@@ -25,7 +25,7 @@ function config(root: string, log: string) {
     maxHashSlotNum=100
     maxIndexNum=400`
   const file = { path: 'broker.conf', properties: parseJavaProperties(text) }
-  const overrides = ['listenPort=0', 'brokerIP1=127.0.0.1', 'undeliveredMessages=keep']
+  const overrides = ['listenPort=0', 'brokerIP1=127.0.0.1']
   const { config: found, warnings } = parseBrokerConfig({ file, overrides })
   expect(warnings).toEqual([])
   return found
