@@ -3,8 +3,8 @@
  *
  *   gzip( [["config/topics.json",812],…] \n content content … )       name and length of each
  *
- * A second such list and its contents may follow, for tables that a reader may skip. Releases up to
- * 0.5.0 stop before it, and reject an unknown name in the first.
+ * A second such list and its contents may follow, for tables that a reader may skip. New tables go
+ * there, so that the previous release can still open the tier.
  *
  * As for replicas, there are two kinds. Decisions may be newer than the uploaded log, and progress
  * may be older, but neither the other way round.

@@ -6,7 +6,6 @@
  *     OPEN_GRPC_RELAY          a broker announces a connection for a client to a master
  *     OPEN_GRPC_SHARD_RELAY    the same between shards, with a proof of their key as the body
  *     DRAIN_GRPC_RELAY         a slave that stops lets its master finish the relayed calls
- *     FORWARD_GRPC_RECALL      an earlier release passes a recall to the master of the message
  */
 import { isAddress, parseAddress } from '../remoting/address.ts'
 import { optional, required, withDefault } from './header-table.ts'
@@ -85,28 +84,6 @@ export const OpenGrpcRelayResponseHeader = {
   /** 0 when the master serves no gRPC. */
   port: required('int32'),
   ticket: required('string'),
-} as const
-
-/** The recall, with the client's connection and, if it has signed, its credentials. */
-export const ForwardGrpcRecallRequestHeader = {
-  /** With its namespace. */
-  topic: required('string'),
-  recallHandle: required('string'),
-  remoteHost: required('string'),
-  remotePort: required('int32'),
-  localHost: required('string'),
-  localPort: required('int32'),
-  user: optional('string'),
-  signedText: optional('string'),
-  signature: optional('string'),
-} as const
-
-/** The result for the client. Any response but a success is about the forwarding broker. */
-export const ForwardGrpcRecallResponseHeader = {
-  /** A value of `apache.rocketmq.v2.Code`. */
-  status: required('int32'),
-  /** The id of the recalled message, or the reason of the failure. */
-  text: required('string'),
 } as const
 
 /** The host of a client's endpoint, and the broker's address for that client. */

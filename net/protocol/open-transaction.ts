@@ -56,7 +56,7 @@ export const OpenTransactions = object({
   next: optionalMember(int64),
   /** True if the user may not read all topics that were asked for. */
   isFiltered: optionalMember(boolean),
-  /** True in response to `isAbandoned`. An older broker ignores that field, and omits this one. */
+  /** True in response to `isAbandoned`. The console of release 0.6.0 shows no list without it. */
   isAbandoned: optionalMember(boolean),
 })
 

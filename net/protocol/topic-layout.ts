@@ -53,7 +53,7 @@ export interface TopicLayout {
 const SavedLayout = object({
   isComplete: boolean,
   brokers: textMap(Member),
-  /** Release 0.5.0 would put these into gRPC routes. */
+  /** Release 0.6.0 saves and sends the brokers without a gRPC port here. */
   withoutGrpc: textMap(Member),
   leftMs: textMap(int64),
 })
@@ -66,8 +66,8 @@ export const TopicLayout: JsonShape<TopicLayout> = {
   write: ({ isComplete, brokers, leftMs }) =>
     SavedLayout.write({
       isComplete,
-      brokers: new Map([...brokers].filter(([, { queues }]) => queues.port !== 0)),
-      withoutGrpc: new Map([...brokers].filter(([, { queues }]) => queues.port === 0)),
+      brokers: new Map(brokers),
+      withoutGrpc: new Map(),
       leftMs: new Map(leftMs),
     }),
 }

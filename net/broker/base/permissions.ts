@@ -254,7 +254,6 @@ const PERMISSIONS = {
   [RequestCode.EXCHANGE_GRPC_REPLICAS]: 'super',
   [RequestCode.OPEN_GRPC_RELAY]: 'super',
   [RequestCode.DRAIN_GRPC_RELAY]: 'super',
-  [RequestCode.FORWARD_GRPC_RECALL]: 'super',
   [RequestCode.GET_ALL_MESSAGE_REQUEST_MODE]: 'super',
   [RequestCode.GET_TIMER_CHECK_POINT]: 'super',
   [RequestCode.GET_TIMER_METRICS]: 'super',

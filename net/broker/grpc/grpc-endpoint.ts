@@ -70,7 +70,6 @@ export class GrpcEndpoint implements Capability {
     this.routes = [
       [RequestCode.GET_GRPC_PORT, (request) => this.#tell(request)],
       [RequestCode.GET_GROUP_HOMES, (request) => this.#tellHomes(request)],
-      [RequestCode.FORWARD_GRPC_RECALL, (request) => this.#recall(request)],
       [RequestCode.DRAIN_GRPC_RELAY, (request) => this.#drainRelay(request)],
       ...this.tickets.routes,
       ...(this.replicas?.routes ?? []),
@@ -205,11 +204,6 @@ export class GrpcEndpoint implements Capability {
     const isParent = this.#parts.config.enableLmq && own !== undefined && isLiteTopic(own.config)
     const body = encodeBody(GroupHomes, { brokers, lacksLiteTopics: isParent ? undefined : true })
     return createResponse(request, ResponseCode.SUCCESS, { body })
-  }
-
-  async #recall(request: RemotingCommand): Promise<RemotingCommand> {
-    const { recallForwarded } = await import('./grpc-recalls.ts')
-    return recallForwarded(this.#parts, request)
   }
 
   #drainRelay(request: RemotingCommand): RemotingCommand {

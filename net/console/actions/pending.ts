@@ -88,8 +88,6 @@ async function pendingOn(
     firstPages(async (position: number = 0) => {
       const page = await listOpenTransactions(admin, broker, { ...header, isAbandoned, position })
       isFiltered ||= page.isFiltered === true
-      // An older broker cannot list abandoned transactions, and responds with the open ones.
-      if (isAbandoned && page.isAbandoned !== true) return { rows: [], next: position }
       return { rows: page.transactions.map((one) => transactionRow(broker, one)), next: page.next }
     })
   const [timers, transactions, abandoned] = await Promise.all([

@@ -20,9 +20,9 @@ export function transactionIdOf(offsetId: string, brokerName: string): string {
   return `${offsetId}@${brokerName}`
 }
 
-/** The name is empty in the ids of earlier releases. */
+/** Both are empty for a text that is no transaction id. */
 export function parseTransactionId(id: string): { offsetId: string; brokerName: string } {
   const at = id.indexOf('@')
-  if (at < 0) return { offsetId: id, brokerName: '' }
+  if (at < 0) return { offsetId: '', brokerName: '' }
   return { offsetId: id.slice(0, at), brokerName: id.slice(at + 1) }
 }

@@ -11,7 +11,7 @@ const unpacked = (bytes: Buffer | string) =>
     [...unpackTables('key', gzipSync(bytes))].map(([name, one]) => [name, String(one)]),
   )
 
-test('layouts are in the tier, but not in the list that release 0.5.0 reads', () => {
+test('layouts are in the tier, in the list that a reader may skip', () => {
   using folder = temporaryFolder()
   const tables = { 'config/topics.json': '{\n}', 'agena/topic-layouts.json': '{"T":{}}' }
   for (const [name, content] of Object.entries(tables)) {

@@ -95,9 +95,8 @@ test('each call reaches the broker that it names', async () => {
   expect(await toA.settle('ForwardMessageToDeadLetterQueue', 'G', second)).toBe('OK')
   expect(bodiesOf([second, ...(await toB.receive('Readers', '%DLQ%G'))])).toEqual([large, large])
 
-  // Earlier releases have no broker name in a transaction id.
   const { messageId, transactionId } = await toA.send('Orders', 'near', HALF)
-  expect(await commit(toA, { messageId, transactionId: transactionId.split('@')[0] })).toBe('OK')
+  expect(await commit(toA, { messageId, transactionId })).toBe('OK')
   await toB.send('Orders', 'far')
   const [[near], [far]] = [await toA.receive('G', 'Orders'), await toB.receive('G', 'Orders')]
   const invalid = { systemProperties: { receiptHandle: 'nonsense' } }
