@@ -9,7 +9,6 @@ export type { CommitOptions, ExpectedEnd } from './library/commit.ts'
 export type { QueryRange } from './library/key-query.ts'
 export type { AppendResult } from './library/log-appender.ts'
 export type {
-  AnyKeys,
   LogBody,
   LogInput,
   LogMessage,

@@ -8,7 +8,6 @@ const SECTIONS: Readonly<Record<string, readonly string[]>> = {
   Writing: [
     'LogInput',
     'MessageFields',
-    'AnyKeys',
     'LogBody',
     'LogMessage',
     'AppendResult',

@@ -13,7 +13,7 @@ import {
   type StreamName,
 } from './arguments.ts'
 import type { AppendResult, Entry, LogAppender } from './log-appender.ts'
-import type { GivenMessage } from './log-message.ts'
+import type { LogInput } from './log-message.ts'
 import type { EarlierCounts, Placer } from './placement.ts'
 import { checkPositions } from './positions.ts'
 import { illegal } from './property-writer.ts'
@@ -57,7 +57,7 @@ const END_OPTIONS = ['topic', 'queueId', 'stream', 'nextOffset'] as const
 /** See `LogStore.commit`. Throws at once when an argument is invalid. */
 export function commit(
   parts: CommitParts,
-  messages: Iterable<GivenMessage>,
+  messages: Iterable<LogInput>,
   options: CommitOptions,
 ): Promise<AppendResult[]> {
   const { appender, positions } = parts

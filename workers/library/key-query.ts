@@ -4,7 +4,7 @@ import { PropertyName } from '../../engine/format/message-const.ts'
 import { createRecordView, readRecord } from '../../engine/format/record-decoder.ts'
 import type { ThreadedStore } from '../store/threaded-store.ts'
 import { checkCount, checkOptions, checkQueue, invalid } from './arguments.ts'
-import { type KeyedMessage, messageOf, withKeys } from './log-record.ts'
+import { type KeyedMessage, messageOf } from './log-record.ts'
 
 /** Limits of `query`. */
 export interface QueryRange {
@@ -69,7 +69,7 @@ export async function queryByKey(
       const record = await store.readRecord(offset)
       if (record === undefined) continue
       readRecord(record, 0, record.length, view, { checkCrc: false })
-      const message = withKeys(messageOf(record, view))
+      const message = messageOf(record, view)
       if (matches(message, query)) found.push(message)
     }
     if (physicalOffsets.length < count) break

@@ -13,7 +13,7 @@ import { RecordSeries } from '../../engine/log/record-series.ts'
 import { SERIES_COUNT_MAX } from '../../engine/log/series-memory.ts'
 import type { ThreadedStore } from '../store/threaded-store.ts'
 import type { Backpressure } from './backpressure.ts'
-import { copyOf, type GivenMessage, type LogMessage, MessageEncoder } from './log-message.ts'
+import { copyOf, type LogInput, type LogMessage, MessageEncoder } from './log-message.ts'
 import { withRecordFields } from './log-record.ts'
 import { type Placement, Placer, placementOf } from './placement.ts'
 import { illegal } from './property-writer.ts'
@@ -81,7 +81,7 @@ export class LogAppender {
   }
 
   /** @throws {StoreError} why the message is rejected */
-  append(given: GivenMessage): Promise<AppendResult> {
+  append(given: LogInput): Promise<AppendResult> {
     const message = withRecordFields(given)
     const source = this.#encode(message)
     const tail = this.#store.tail(message.topic, source.queueId)
@@ -94,7 +94,7 @@ export class LogAppender {
   }
 
   /** Like {@link append}, but `account` gets the outcome. No write follows one that was lost. */
-  write(message: GivenMessage, account: Backpressure): void {
+  write(message: LogInput, account: Backpressure): void {
     account.assertNoLoss()
     const source = this.#encode(message)
     const tail = this.#store.tail(message.topic, source.queueId)
@@ -109,7 +109,7 @@ export class LogAppender {
   }
 
   /** Appends messages in order, up to the first one that is rejected. @throws as {@link append} */
-  appendBatch(given: readonly GivenMessage[]): Promise<AppendResult[]> {
+  appendBatch(given: readonly LogInput[]): Promise<AppendResult[]> {
     const messages = given.map(withRecordFields)
     const results: AppendResult[] = []
     while (results.length < messages.length && !this.isBlocked) {
@@ -125,7 +125,7 @@ export class LogAppender {
   }
 
   /** Checks a message, and copies it for a later {@link put}. @throws as {@link append} */
-  entryOf(given: GivenMessage): Entry {
+  entryOf(given: LogInput): Entry {
     const message = withRecordFields(given)
     const source = copyOf(this.#encode(message))
     const tail = this.#store.tail(message.topic, source.queueId)
@@ -218,7 +218,7 @@ export class LogAppender {
     return true
   }
 
-  #encode(message: GivenMessage): RecordSource {
+  #encode(message: LogInput): RecordSource {
     // Read the clock once for each write, as the log does for the store time.
     if (!this.#isStaging) this.encoder.bornTimestampMs = this.#log.clock()
     const source = this.encoder.encode(message)
@@ -247,7 +247,7 @@ export class LogAppender {
     )
   }
 
-  #appendRest(messages: readonly GivenMessage[], results: AppendResult[]): Promise<AppendResult[]> {
+  #appendRest(messages: readonly LogInput[], results: AppendResult[]): Promise<AppendResult[]> {
     const first = results.length
     const entries = messages.slice(first).map((message) => this.entryOf(message))
     // Each write must be awaited: a full disk can fail one, and not the next.
@@ -268,7 +268,7 @@ export class LogAppender {
    * Takes the next messages of a batch in one step, if they have only a body and belong to one
    * queue. Adds their results. False when there are none.
    */
-  #putSeries(messages: readonly GivenMessage[], results: AppendResult[]): boolean {
+  #putSeries(messages: readonly LogInput[], results: AppendResult[]): boolean {
     const message = messages[results.length]!
     if (this.#series === undefined || !isPlain(message) || this.#limit.isNear) return false
     const bodies = plainBodies(messages, results.length)
@@ -316,7 +316,7 @@ export class LogAppender {
   }
 }
 
-function isPlain(message: GivenMessage | undefined): message is LogMessage {
+function isPlain(message: LogInput | undefined): message is LogMessage {
   if (!(message?.body instanceof Uint8Array)) return false
   const { keys, tags, flag, properties, stream, expectedOffset } = message
   if (stream !== undefined || expectedOffset !== undefined) return false
@@ -324,7 +324,7 @@ function isPlain(message: GivenMessage | undefined): message is LogMessage {
 }
 
 /** The bodies of the messages from `first` on that have nothing else and belong to one queue. */
-function plainBodies(messages: readonly GivenMessage[], first: number): Uint8Array[] {
+function plainBodies(messages: readonly LogInput[], first: number): Uint8Array[] {
   const { topic, queueId } = messages[first]!
   const bodies: Uint8Array[] = []
   const end = Math.min(messages.length, first + SERIES_COUNT_MAX)

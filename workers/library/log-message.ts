@@ -19,8 +19,8 @@ import { illegal, PropertyWriter } from './property-writer.ts'
 
 /** The optional parts of a message. */
 export interface MessageFields {
-  /** The keys by which a query finds the message. A key has no space. */
-  readonly keys?: readonly string[] | undefined
+  /** The key or keys by which a query finds the message. A key has no space. */
+  readonly keys?: string | readonly string[] | undefined
   /** One tag, or none. */
   readonly tags?: string | undefined
   /** A 32-bit number for the application's own use. It is read back as signed. @default 0 */
@@ -54,17 +54,11 @@ export interface LogInput extends MessageFields {
 /** A {@link LogInput} with the types that are appended fastest. */
 export interface LogMessage extends LogInput {
   readonly body: Uint8Array
+  readonly keys?: readonly string[] | undefined
   readonly properties?: ReadonlyMap<string, string> | undefined
 }
 
-/** A message or its fields as a call takes them: `keys` may also be one text. */
-export type AnyKeys<Fields extends MessageFields> = Omit<Fields, 'keys'> & {
-  readonly keys?: string | readonly string[] | undefined
-}
-
-export type GivenMessage = AnyKeys<LogInput>
-
-export function keyListOf(keys: GivenMessage['keys']): LogInput['keys'] {
+function keyListOf(keys: string | readonly string[]): readonly string[] {
   if (typeof keys !== 'string') return keys
   return keys === '' ? [] : [keys]
 }
@@ -128,7 +122,7 @@ export class MessageEncoder {
    * Checks and converts a message. The result is valid until the next call, see {@link copyOf}.
    * @throws {StoreError} `STORE_MESSAGE_ILLEGAL`, `STORE_NAME_UNSUPPORTED`
    */
-  encode(message: GivenMessage): RecordSource {
+  encode(message: LogInput): RecordSource {
     if (typeof message !== 'object' || message === null) {
       throw illegal(`a message must be an object, not ${shown(message)}`)
     }
@@ -162,7 +156,7 @@ export class MessageEncoder {
   }
 
   /** Programs' own objects may have such fields, so only an ignored condition is an error. */
-  #report(message: GivenMessage, misspelt: string): void {
+  #report(message: LogInput, misspelt: string): void {
     const condition = misspeltCondition(message)
     if (condition !== undefined) throw illegal(`${condition} is no condition: use expectedOffset`)
     if (this.#reported.has(misspelt)) return
@@ -182,7 +176,7 @@ export class MessageEncoder {
   }
 
   /** @returns their length */
-  #writeProperties({ topic, keys, tags, properties, stream }: GivenMessage): number {
+  #writeProperties({ topic, keys, tags, properties, stream }: LogInput): number {
     if (tags !== undefined && typeof tags !== 'string') throw illegal('tags must be one text')
     if (keys !== undefined && !Array.isArray(keys) && typeof keys !== 'string') {
       throw illegal('keys must be a text or a list of texts')
@@ -198,7 +192,7 @@ export class MessageEncoder {
       // Unlike a loop, `forEach` creates no array for each entry.
       map.forEach(this.#addProperty)
     }
-    if (hasKeys) writer.addKeys(keyListOf(keys)!)
+    if (hasKeys) writer.addKeys(keyListOf(keys))
     if (tags !== undefined) writer.addTags(tags)
     return writer.end
   }

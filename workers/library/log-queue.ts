@@ -1,7 +1,7 @@
 import type { Writable } from 'node:stream'
 import { checkOptions, checkQueue, type QueueName, type StreamName } from './arguments.ts'
 import type { AppendResult } from './log-appender.ts'
-import { type AnyKeys, keyListOf, type LogInput, type MessageFields } from './log-message.ts'
+import type { LogInput, MessageFields } from './log-message.ts'
 import type { LogRecord } from './log-record.ts'
 import type { LogRange } from './log-source.ts'
 import type { Scan } from './scan.ts'
@@ -54,20 +54,20 @@ export interface LogQueue<T> extends ReadableLogQueue<T> {
   /** The offsets of the queue. */
   range(): LogRange
   /** Appends a value, like the store's `append`. */
-  append(value: T, fields?: AnyKeys<MessageFields>): Promise<AppendResult>
+  append(value: T, fields?: MessageFields): Promise<AppendResult>
   /**
    * Appends a value without a promise. After `false`, wait for the store's `drained()` before
    * writing more. It throws when the value is rejected at once. A later failure rejects the next
    * `drained()`, `flush()` or `close()`, and until then all writes after it, so it leaves no gap.
    */
-  write(value: T, fields?: AnyKeys<MessageFields>): boolean
+  write(value: T, fields?: MessageFields): boolean
   /**
    * A stream in object mode that appends its values. It finishes when all are appended. Destroying
    * it leaves the store open, and the values that it has passed on stay.
    */
   writable(): Writable
   /** The message for a value, to pass it to the store's `commit` or `appendBatch`. */
-  message(value: T, fields?: AnyKeys<MessageFields>): LogInput
+  message(value: T, fields?: MessageFields): LogInput
   /** Like the store's `trim`, by the offsets of this queue. */
   trim(range: TrimRange): Promise<number>
   /** Like the store's `truncate`, by the offsets of this queue. */
@@ -116,9 +116,9 @@ export function writableQueue<T>(
   const message = (value: T, fields = NO_FIELDS): LogInput => {
     const { keys, tags, flag, properties, expectedOffset } = checkFields(fields)
     const body = encode(codec, value)
-    return { topic, queueId, body, keys: keyListOf(keys), tags, flag, properties, expectedOffset }
+    return { topic, queueId, body, keys, tags, flag, properties, expectedOffset }
   }
-  const write = (value: T, fields?: AnyKeys<MessageFields>) => writer.write(message(value, fields))
+  const write = (value: T, fields?: MessageFields) => writer.write(message(value, fields))
   return {
     ...readableQueue(topic, options, writer),
     message,

@@ -18,8 +18,8 @@ import {
 import { streamOfRecord } from '../../engine/stream/stream-names.ts'
 
 /**
- * A message that `query` returns. Its `keys` and `tags` are getters of its properties, so a spread
- * or `structuredClone` has them only there.
+ * A message that `read`, `messages` or `query` returns. Its `keys` and `tags` are getters of its
+ * properties, so a spread or `structuredClone` has them only there.
  */
 export interface KeyedMessage extends StoredMessage {
   /** Empty without keys. */
@@ -47,14 +47,15 @@ const STRUCTURE = { checkCrc: false }
 const NAME_END = String.fromCharCode(NAME_VALUE_SEPARATOR)
 const VALUE_END = String.fromCharCode(PROPERTY_SEPARATOR)
 const scratch = createRecordView()
-const KEYED: PropertyDescriptorMap = {
+/** The prototype of a {@link KeyedMessage}. */
+const KEYED: object = Object.create(Object.prototype, {
   keys: derivedField('keys', keysIn),
   tags: derivedField('tags', (properties) => properties.get(PropertyName.TAGS)),
   toJSON: {
     configurable: true,
     writable: true,
     value(this: KeyedMessage) {
-      return jsonOf(this, mapWithFields)
+      return jsonOf(this)
     },
   },
   [inspect.custom]: {
@@ -62,7 +63,7 @@ const KEYED: PropertyDescriptorMap = {
       return shownFieldsOf(this)
     },
   },
-}
+})
 const BufferView: new (memory: ArrayBufferLike, at: number, lengthBytes: number) => Buffer =
   Reflect.get(Buffer, Symbol.species)
 let latest: { bytes: Buffer; memory: ArrayBufferLike; at: number } | undefined
@@ -179,17 +180,17 @@ export class LazyRecord implements LogRecord {
     return this
   }
 
-  /** All fields in a plain object. */
-  toMessage(): StoredMessage {
+  /** All fields, decoded at once. */
+  toMessage(): KeyedMessage {
     return messageOf(this.#bytes, this.#view())
   }
 
   toJSON(): object {
-    return jsonOf(withKeys(this.toMessage()), Object.fromEntries)
+    return jsonOf(this.toMessage())
   }
 
   [inspect.custom](): object {
-    return shownFieldsOf(withKeys(this.toMessage()))
+    return shownFieldsOf(this.toMessage())
   }
 
   #readProperties(): Map<string, string> {
@@ -261,11 +262,6 @@ export function withRecordFields<Fields>(given: Fields): Fields {
   return { body, flag, keys, tags, stream, properties, ...given }
 }
 
-/** Adds keys and tag as getters. In a copy that is appended, they would override its properties. */
-export function withKeys(message: StoredMessage): KeyedMessage {
-  return Object.defineProperties(message, KEYED) as KeyedMessage
-}
-
 /** A program may assign the field, or other properties, before it appends the message again. */
 function derivedField(
   name: string,
@@ -287,33 +283,11 @@ function shownFieldsOf(message: KeyedMessage): KeyedMessage {
 }
 
 /** JSON has no form for a `Map`, so a program may have replaced it already. */
-function jsonOf(
-  message: KeyedMessage,
-  convert: (properties: Map<string, string>) => object,
-): object {
+function jsonOf(message: KeyedMessage): object {
   const fields = shownFieldsOf(message)
   const { properties } = fields
   if (!(properties instanceof Map)) return fields
-  return { ...fields, properties: convert(properties) }
-}
-
-/** JSON shows its fields, and the replacers of released programs still get a `Map`. */
-function mapWithFields(properties: Map<string, string>): object {
-  const map = new Map(properties)
-  for (const [name, text] of properties) {
-    const member: unknown = Reflect.get(map, name)
-    Object.defineProperty(map, name, { value: fieldOver(member, text), enumerable: true })
-  }
-  return map
-}
-
-/** A property may be named like a method of `Map`, which a replacer may still call. */
-function fieldOver(member: unknown, text: string): unknown {
-  if (typeof member !== 'function') return text
-  function method(this: unknown, ...values: unknown[]): unknown {
-    return Reflect.apply(member as () => unknown, this, values)
-  }
-  return Object.assign(method, { toJSON: () => text })
+  return { ...fields, properties: Object.fromEntries(properties) }
 }
 
 function keysIn(properties: ReadonlyMap<string, string>): string[] {
@@ -322,8 +296,10 @@ function keysIn(properties: ReadonlyMap<string, string>): string[] {
 }
 
 /** Decodes a record whose structure is checked. */
-export function messageOf(bytes: Buffer, view: RecordView): StoredMessage {
-  return withStream(toStoredMessage(bytes, view, undefined, propertiesOf(bytes, view)))
+export function messageOf(bytes: Buffer, view: RecordView): KeyedMessage {
+  const message = withStream(toStoredMessage(bytes, view, undefined, propertiesOf(bytes, view)))
+  // As own fields, keys and tag would override the properties of a copy that is appended.
+  return Object.setPrototypeOf(message, KEYED)
 }
 
 /** Turns the properties that name a message's stream into its fields. */

@@ -6,7 +6,6 @@ import { LimitedLogger } from '../../engine/base/limited-logger.ts'
 import { type Logger, silentLogger } from '../../engine/base/logger.ts'
 import { isError } from '../../engine/base/realms.ts'
 import { withStoreCode } from '../../engine/file/system-failure.ts'
-import type { StoredMessage } from '../../engine/format/stored-message.ts'
 import { backUpStore } from '../backup/backup.ts'
 import { Positions } from '../retention/kept-positions.ts'
 import type { ThreadedStore } from '../store/threaded-store.ts'
@@ -25,7 +24,7 @@ import { Backpressure } from './backpressure.ts'
 import { type CommitOptions, commit } from './commit.ts'
 import { checkQuery, type QueryRange, queryByKey } from './key-query.ts'
 import { type AppendResult, LogAppender } from './log-appender.ts'
-import type { AnyKeys, LogInput } from './log-message.ts'
+import type { LogInput } from './log-message.ts'
 import { type LogQueue, type QueueOptions, type Scanner, writableQueue } from './log-queue.ts'
 import { type KeyedMessage, type LazyRecord, type LogRecord, withOwnBodies } from './log-record.ts'
 import type { LogRange, QueueRange, StreamRange } from './log-source.ts'
@@ -129,7 +128,7 @@ export class LogStore extends BackgroundLifecycle {
    * @throws `STORE_MESSAGE_ILLEGAL`, `STORE_CONFLICT`, `STORE_FULL`, `STORE_SPACE_SHORT`,
    * `STORE_DISK_FULL`, or why the store is read-only
    */
-  append(message: AnyKeys<LogInput>): Promise<AppendResult> {
+  append(message: LogInput): Promise<AppendResult> {
     try {
       this.#assertOpen()
       // oxlint-disable-next-line prefer-rest-params -- the type allows no second argument
@@ -146,7 +145,7 @@ export class LogStore extends BackgroundLifecycle {
    * rejected, or the process is killed, earlier ones may be stored.
    * @throws as `append`
    */
-  async appendBatch(messages: Iterable<AnyKeys<LogInput>>): Promise<AppendResult[]> {
+  async appendBatch(messages: Iterable<LogInput>): Promise<AppendResult[]> {
     this.#assertOpen()
     // oxlint-disable-next-line prefer-rest-params -- as above
     checkNoOptions(arguments[1])
@@ -160,7 +159,7 @@ export class LogStore extends BackgroundLifecycle {
    * @throws `STORE_CONFLICT` when a queue or stream does not end where it should; as `append`
    */
   async commit(
-    messages: Iterable<AnyKeys<LogInput>>,
+    messages: Iterable<LogInput>,
     options: CommitOptions = {},
   ): Promise<AppendResult[]> {
     this.#assertOpen()
@@ -254,10 +253,10 @@ export class LogStore extends BackgroundLifecycle {
 
   /**
    * Follows a queue from an offset until the store closes. Unlike `scan`, it skips deleted messages
-   * and returns plain objects.
+   * and decodes all fields at once.
    * @throws `STORE_OFFSET_AHEAD`; why the store is read-only, after all existing messages
    */
-  messages(topic: string, queueId: number, fromOffset = 0): AsyncGenerator<StoredMessage> {
+  messages(topic: string, queueId: number, fromOffset = 0): AsyncGenerator<KeyedMessage> {
     const [source, isSync] = [this.#source, this.#isSync]
     async function* open(stop: AbortSignal): Pages {
       if (!Number.isSafeInteger(fromOffset)) throw invalid('offset', fromOffset, 'a whole number')

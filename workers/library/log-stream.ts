@@ -3,7 +3,7 @@ import type { Writable } from 'node:stream'
 import { toError } from '../../engine/base/realms.ts'
 import { checkOptions, checkStream } from './arguments.ts'
 import type { AppendResult } from './log-appender.ts'
-import { type AnyKeys, keyListOf, type LogInput, type MessageFields } from './log-message.ts'
+import type { LogInput, MessageFields } from './log-message.ts'
 import type { HandleOwner } from './log-queue.ts'
 import type { LogRecord } from './log-record.ts'
 import type { LogRange } from './log-source.ts'
@@ -58,13 +58,13 @@ export interface LogStream<T> extends ReadableLogStream<T> {
   /** The offsets of the stream. */
   range(): LogRange
   /** Appends a value, like the store's `append`. With `expectedOffset`, only at that offset. */
-  append(value: T, fields?: AnyKeys<MessageFields>): Promise<StreamAppendResult>
+  append(value: T, fields?: MessageFields): Promise<StreamAppendResult>
   /** Like `write` of a typed queue. */
-  write(value: T, fields?: AnyKeys<MessageFields>): boolean
+  write(value: T, fields?: MessageFields): boolean
   /** Like `writable` of a typed queue. */
   writable(): Writable
   /** The message for a value, to pass it to the store's `commit` or `appendBatch`. */
-  message(value: T, fields?: AnyKeys<MessageFields>): LogInput
+  message(value: T, fields?: MessageFields): LogInput
 }
 
 /** The calls of a store that all its handles share. */
@@ -119,7 +119,7 @@ export class StreamHandle<T> extends ReadableStreamHandle<T, LogRange> implement
     this.#writer = store
   }
 
-  append(value: T, fields?: AnyKeys<MessageFields>): Promise<StreamAppendResult> {
+  append(value: T, fields?: MessageFields): Promise<StreamAppendResult> {
     try {
       return this.#writer.append(this.message(value, fields)) as Promise<StreamAppendResult>
     } catch (error) {
@@ -127,7 +127,7 @@ export class StreamHandle<T> extends ReadableStreamHandle<T, LogRange> implement
     }
   }
 
-  write(value: T, fields?: AnyKeys<MessageFields>): boolean {
+  write(value: T, fields?: MessageFields): boolean {
     return this.#writer.write(this.message(value, fields))
   }
 
@@ -139,7 +139,7 @@ export class StreamHandle<T> extends ReadableStreamHandle<T, LogRange> implement
     const { topic, stream } = this
     const { keys, tags, flag, properties, expectedOffset } = checkFields(fields)
     const body = encode(this.codec, value)
-    return { topic, stream, body, keys: keyListOf(keys), tags, flag, properties, expectedOffset }
+    return { topic, stream, body, keys, tags, flag, properties, expectedOffset }
   }
 }
 

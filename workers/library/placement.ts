@@ -7,7 +7,7 @@ import { isStreamName, STREAM_PROPERTIES_BYTES_MAX } from '../../engine/stream/s
 import type { ThreadedStore } from '../store/threaded-store.ts'
 import { type StoreStreams } from '../streams/store-streams.ts'
 import { isWhole, STREAM_NAME_RULE, shown } from './arguments.ts'
-import type { GivenMessage } from './log-message.ts'
+import type { LogInput } from './log-message.ts'
 import { illegal, tooLong } from './property-writer.ts'
 import { StoreConflict } from './store-conflict.ts'
 
@@ -20,7 +20,7 @@ export interface Placement {
 }
 
 /** Undefined for a message that just goes to the end of its queue. */
-export function placementOf({ stream, expectedOffset }: GivenMessage): Placement | undefined {
+export function placementOf({ stream, expectedOffset }: LogInput): Placement | undefined {
   if (stream === undefined && expectedOffset === undefined) return undefined
   if (stream !== undefined && !isStreamName(stream)) {
     throw illegal(`stream is ${shown(stream)}, but must be ${STREAM_NAME_RULE}`)

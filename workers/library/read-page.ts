@@ -1,6 +1,6 @@
-import type { StoredMessage } from '../../engine/format/stored-message.ts'
 import { GetStatus } from '../../engine/read/get-status.ts'
 import type { QueueName } from './arguments.ts'
+import type { KeyedMessage } from './log-record.ts'
 import type { LogRange, LogSource } from './log-source.ts'
 import { PagedScan } from './scan.ts'
 import { planScan } from './scan-options.ts'
@@ -19,7 +19,7 @@ export interface LogRead {
   readonly minOffset: number
   /** Offset of the queue's next message. */
   readonly maxOffset: number
-  readonly messages: readonly StoredMessage[]
+  readonly messages: readonly KeyedMessage[]
 }
 
 interface PageRequest {
@@ -48,7 +48,7 @@ export async function readPage(
     (stop) => scanPages(source, plan, stop),
     (page) => page,
   )
-  const messages: StoredMessage[] = []
+  const messages: KeyedMessage[] = []
   let nextOffset = to
   for await (const page of scan.pages()) {
     for (const record of page) messages.push(record.toMessage())

@@ -3,7 +3,7 @@ import { Writable } from 'node:stream'
 import { callbackify, inspect } from 'node:util'
 import { describeError, StoreError, systemErrorCode } from '../../engine/base/errors.ts'
 import { checkOffset, invalid, isRecord, shown } from './arguments.ts'
-import type { AnyKeys, LogBody, MessageFields } from './log-message.ts'
+import type { LogBody, MessageFields } from './log-message.ts'
 import { type LogRecord, withRecordFields } from './log-record.ts'
 import { checkClientFields, misspeltField } from './misspelt-fields.ts'
 import { illegal } from './property-writer.ts'
@@ -16,7 +16,7 @@ export interface Codec<T> {
   decode(body: Buffer): T
 }
 
-export const NO_FIELDS: AnyKeys<MessageFields> = {}
+export const NO_FIELDS: MessageFields = {}
 /** It takes a quarter less time than `Object.defineProperty`. */
 const defineGetter: (name: string, get: () => unknown) => void = Reflect.get({}, '__defineGetter__')
 const CODECS: Readonly<Record<string, Codec<unknown>>> = {
@@ -101,7 +101,7 @@ export function checkCodec<T>(given: string | Codec<T> = 'json'): Codec<T> {
   throw invalid('codec', given, "'json', 'text', 'bytes' or { encode, decode }")
 }
 
-export function checkFields(fields: AnyKeys<MessageFields>): AnyKeys<MessageFields> {
+export function checkFields(fields: MessageFields): MessageFields {
   if (fields === NO_FIELDS) return fields
   if (!isRecord(fields)) throw invalid('fields', fields, 'an object')
   checkClientFields(fields)

@@ -88,7 +88,6 @@ test('one key may be a text, and the results of a query have their keys and tag'
   await using store = await openStore(folder.path, OPTIONS)
   await store.append({ topic: 'T', body: '1', keys: 'order-1', tags: 'paid' })
   await store.queue('T').append(2, { keys: 'order-1' })
-  expect(store.queue('T').message(3, { keys: 'order-1' }).keys).toEqual(['order-1'])
   const expected = [
     { keys: ['order-1'], tags: 'paid' },
     { keys: ['order-1'], tags: undefined },
@@ -109,25 +108,17 @@ test("the JSON of a query's result has the properties that a program has given i
   }
 })
 
-test("a program's replacer gets the properties of a query's result as a Map", async () => {
+test('read and messages return what a query returns', async () => {
   using folder = temporaryFolder('typed')
   await using store = await openStore(folder.path, OPTIONS)
-  await store.append({ topic: 'T', body: '1', keys: 'k', properties: { size: 'large' } })
+  await store.append({ topic: 'T', body: '1', keys: 'k', tags: 'a', properties: { entries: '3' } })
   const [found] = await store.query('T', 'k')
-  const text = JSON.stringify(found, (_, value) => (value instanceof Map ? [...value] : value))
-  expect(JSON.parse(text).properties).toEqual([...found!.properties])
-  expect(JSON.parse(JSON.stringify(found)).properties).toEqual({ KEYS: 'k', size: 'large' })
-})
-
-test("a query's result may have properties named like a Map's methods, and own JSON", async () => {
-  using folder = temporaryFolder('typed')
-  await using store = await openStore(folder.path, OPTIONS)
-  await store.append({ topic: 'T', body: '1', keys: 'k', properties: { entries: '3' } })
-  const [found] = await store.query('T', 'k')
-  const replacer = (_: string, value: unknown) =>
-    value instanceof Map ? [...value.entries()] : value
-  expect(JSON.parse(JSON.stringify(found, replacer)).properties).toEqual([...found!.properties])
-  expect(JSON.parse(JSON.stringify(found)).properties).toEqual({ KEYS: 'k', entries: '3' })
+  await using followed = store.messages('T', 0)
+  for (const message of [(await store.read('T', 0, 0)).messages[0], (await followed.next()).value]) {
+    expect(message).toMatchObject({ keys: ['k'], tags: 'a' })
+    expect(JSON.stringify(message)).toBe(JSON.stringify(found))
+  }
+  expect(JSON.parse(JSON.stringify(found)).properties).toMatchObject({ entries: '3' })
   expect(JSON.stringify(Object.assign(found!, { toJSON: () => 'own' }))).toBe('"own"')
 })
 
