@@ -14,7 +14,7 @@ export abstract class BackgroundLifecycle extends Lifecycle {
   /** @internal */
   protected readonly hold = new ProcessHold()
 
-  constructor() {
+  protected constructor() {
     super()
     if (opened.size === 0) process.on('beforeExit', closeAll)
     opened.add(this)

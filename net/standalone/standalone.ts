@@ -77,7 +77,6 @@ export class Standalone extends Lifecycle {
   readonly nameServer: NameServer
   readonly broker: Broker
 
-  /** @internal */
   constructor(nameServer: NameServer, broker: Broker, data?: Closable) {
     super()
     if (data !== undefined) this.attach(data)

@@ -6,7 +6,7 @@ import { EnsureError } from './ensure-error.mjs'
 import { programStep } from './progress.mjs'
 import { copyProtocol } from './protocol-step.mjs'
 import { contentMark, fileMark, readStamp, writeStamp } from './stamp.mjs'
-import { copyTypes, typesOf } from './types-step.mjs'
+import { bundleTypes, typesOf } from './types-step.mjs'
 
 const COMPILER = 'node_modules/typescript/bin/tsc'
 const EXECUTABLE = 0o755
@@ -42,8 +42,7 @@ export async function ensureBuilt(root, scope) {
   allowCommands(root)
   if (!isPackaged) {
     copyProtocol(root, product.stems)
-    copyTypes(root, product.stems)
-    await bundle(root, product.stems)
+    await Promise.all([bundle(root, product.stems), bundleTypes(root, product.stems)])
     writeStamp(root, 'product', product.stamp)
   }
   writeStamp(root, scope, stamp)

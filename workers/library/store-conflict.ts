@@ -12,7 +12,6 @@ export class StoreConflict extends StoreError {
   /** The offset that the next message would have got. */
   readonly actualOffset: number
 
-  /** @internal */
   constructor(name: QueueName | StreamName, expectedOffset: number, actualOffset: number) {
     const offsets = `continues at offset ${actualOffset}, not at ${expectedOffset}`
     super('STORE_CONFLICT', `${describeName(name)} ${offsets}`)

@@ -95,7 +95,7 @@ export class Producer extends BackgroundLifecycle {
   readonly #fields: SentFieldCheck
   readonly #log: LimitedLogger
 
-  /** @param moreHandlers handlers of a subclass for requests of any broker */
+  /** @internal @param moreHandlers handlers of a subclass for requests of any broker */
   protected constructor(
     config: ProducerConfig,
     moreHandlers?: (code: number) => RequestHandler | undefined,
@@ -309,7 +309,7 @@ export class Producer extends BackgroundLifecycle {
     })
   }
 
-  /** The parts that a subclass needs. */
+  /** @internal The parts that a subclass needs. */
   protected get internals(): ProducerInternals {
     return {
       config: this.#config,

@@ -5,7 +5,6 @@
 import { expect, test } from 'vitest'
 import { NameServer } from '../../../net/namesrv/index.ts'
 import { RequestCode } from '../../../net/protocol/request-code.ts'
-import { ResponseCode } from '../../../net/protocol/response-code.ts'
 import { BrokerPair } from '../../helpers/broker-pair.ts'
 import { RunningStandalone } from '../../helpers/running-standalone.ts'
 import { ROOT, SecuredBroker } from '../../helpers/secured-broker.ts'

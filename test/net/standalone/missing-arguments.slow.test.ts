@@ -37,7 +37,7 @@ function methodsOf(name: string): string[] {
   const [, head = '', body = ''] =
     new RegExp(`class ${name} (.*)\\n((?: .*\\n)*)`).exec(REPORT) ?? []
   const parent = /extends (\w+)/.exec(head)?.[1]
-  const own = body.match(/(?<=^ {4})(?!constructor)\w+(?=[(<])/gm) ?? []
+  const own = body.match(/(?<=^ {2})(?!constructor)\w+(?=[(<])/gm) ?? []
   return [...new Set([...own, ...(parent === undefined ? [] : methodsOf(parent))])]
 }
 

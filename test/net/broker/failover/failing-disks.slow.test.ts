@@ -8,7 +8,6 @@ import { nodeFileSystem } from '../../../../engine/file/node-file-system.ts'
 import { EpochFile } from '../../../../net/broker/failover/epoch-file.ts'
 import { MasterRole } from '../../../../net/broker/role/master-role.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
-import type { ThreadedStore } from '../../../../workers/store/threaded-store.ts'
 import { BrokerGroup } from '../../../helpers/broker-group.ts'
 import { problemCodes } from '../../../helpers/problem-codes.ts'
 import { pullFields, sendFields } from '../../../helpers/running-standalone.ts'
@@ -120,7 +119,7 @@ test('an overdue flush causes a handover only to a member that has flushed more'
   await expectSend(group, 'one')
   const overdue = new StoreError('STORE_NOT_READY', 'overdue')
   using _ = vi
-    .spyOn(group.broker('one').store as ThreadedStore, 'obstacle', 'get')
+    .spyOn(group.broker('one').store, 'obstacle', 'get')
     .mockReturnValue(overdue)
   expect(problemCodes(group.broker('one').healthChecks())).toEqual(['FLUSH_STALLED'])
   const { progress, log } = group.broker('three').store
@@ -136,7 +135,7 @@ test('an overdue flush causes no handover until the others can acknowledge alone
   const { progress, log } = group.broker('two').store
   await progress.whenFlushed(log.writtenOffset)
   using _ = vi
-    .spyOn(group.broker('one').store as ThreadedStore, 'obstacle', 'get')
+    .spyOn(group.broker('one').store, 'obstacle', 'get')
     .mockReturnValue(new StoreError('STORE_NOT_READY', 'overdue'))
   using checks = vi.spyOn(MasterRole.prototype, 'everySecond')
   await until(() => checks.mock.calls.length >= 4)

@@ -8,7 +8,6 @@ import { ConsumerOffsetTable, LightQueuePage } from '../../../../net/protocol/co
 import { decodeBody } from '../../../../net/protocol/json-shape.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { ResponseCode } from '../../../../net/protocol/response-code.ts'
-import type { ThreadedStore } from '../../../../workers/store/threaded-store.ts'
 import { callAgena } from '../../../helpers/called-agena.ts'
 import { temporaryFolder } from '../../../helpers/temporary-folder.ts'
 import { numbered, PopBroker } from '../pop/pop-broker.ts'
@@ -73,7 +72,7 @@ test('a listing does not continue across a rebuild', async () => {
   const { cursor = '' } = decodeBody(LightQueuePage, body)
   const next = async () => (await home.ask(RequestCode.LIST_LIGHT_QUEUES, { cursor })).code
   expect(await next()).toBe(ResponseCode.SUCCESS)
-  const { streams } = (running.broker.store as ThreadedStore).light!
+  const { streams } = running.broker.store.light!
   streams.rebuild(new CorruptStreamFile('units'))
   expect(await next()).toBe(ResponseCode.INVALID_PARAMETER)
 })

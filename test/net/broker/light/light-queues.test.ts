@@ -23,7 +23,7 @@ const newQueue = () => newName('%LMQ%门%2F+')
 
 beforeAll(async () => {
   running = await RunningStandalone.start({ enableLmq: true })
-  store = running.server.broker.store as ThreadedStore
+  store = running.server.broker.store
   home = await lightClient({ ask })
 })
 

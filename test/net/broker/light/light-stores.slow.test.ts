@@ -10,7 +10,6 @@ import { LostMessages } from '../../../../net/broker/retention/lost-messages.ts'
 import { SendWaits } from '../../../../net/broker/send/send-waits.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { ResponseCode } from '../../../../net/protocol/response-code.ts'
-import type { ThreadedStore } from '../../../../workers/store/threaded-store.ts'
 import { BrokerGroup } from '../../../helpers/broker-group.ts'
 import { BrokerPair } from '../../../helpers/broker-pair.ts'
 import { callAgena } from '../../../helpers/called-agena.ts'
@@ -37,7 +36,7 @@ const STORE = {
 }
 const DELETING = { enableLmq: true, keepUnconsumedMessages: false, store: STORE }
 
-const storeOf = ({ broker }: PopBroker) => broker.store as ThreadedStore
+const storeOf = ({ broker }: PopBroker) => broker.store
 const logged = ({ log }: PopBroker, text: string) => log.filter((line) => line.includes(text))
 const whenLogged = (running: PopBroker, text: string) =>
   until(() => logged(running, text).length > 0)

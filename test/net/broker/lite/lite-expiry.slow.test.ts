@@ -9,7 +9,6 @@ import { lightNameOf } from '../../../../engine/format/light-names.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { ResponseCode } from '../../../../net/protocol/response-code.ts'
 import { backUpStore } from '../../../../workers/backup/backup.ts'
-import type { ThreadedStore } from '../../../../workers/store/threaded-store.ts'
 import { BrokerPair } from '../../../helpers/broker-pair.ts'
 import type { Fields } from '../../../helpers/request-of.ts'
 import { sendFields } from '../../../helpers/running-standalone.ts'
@@ -83,7 +82,7 @@ class Chats extends BrokerPair {
   }
 
   names(): string[] {
-    const streams = (this.master.store as ThreadedStore).streams!
+    const streams = this.master.store.streams!
     return streams
       .idsOf(topic, 0, streams.count)
       .map((id) => streams.nameOf(id))
@@ -172,7 +171,7 @@ describe.concurrent('a lite topic', { timeout: 120_000 }, () => {
 
   test('that has expired is not mistaken for the next name in its row', async ({ expect }) => {
     await using chats = await Chats.open()
-    const light = (chats.master.store as ThreadedStore).light!
+    const light = chats.master.store.light!
     const ann = { storedTopic: lightNameOf(topic, 'ann'), streamId: -1, tableVersion: 0 }
     await chats.send('ann', 2)
     await chats.commit('ann', 2)

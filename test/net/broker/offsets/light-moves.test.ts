@@ -8,14 +8,13 @@ import { KIB, MIB } from '../../../../engine/base/units.ts'
 import { LIGHT_JOURNAL_TOPIC } from '../../../../engine/format/light-names.ts'
 import { ConsumerOffsets } from '../../../../net/broker/offsets/consumer-offsets.ts'
 import { LightJournal } from '../../../../net/broker/offsets/light-journal.ts'
-import type { ThreadedStore } from '../../../../workers/store/threaded-store.ts'
 import { temporaryFolder } from '../../../helpers/temporary-folder.ts'
 import { until } from '../../../helpers/until.ts'
 import { into, lightClient } from '../light/light-client.ts'
 import { numbered, PopBroker } from '../pop/pop-broker.ts'
 
 function journalOn(running: PopBroker, folder: string) {
-  const store = running.broker.store as ThreadedStore
+  const store = running.broker.store
   const offsets = new ConsumerOffsets(folder, logger, undefined, store)
   const durability = { refusal: undefined, whenSettled: async () => true }
   const parts = { store, storeHost: Buffer.alloc(8), offsets, durability, logger }
@@ -74,7 +73,7 @@ test('offsets that fill several segments are moved, each of them about once', as
   }
   const { offsets, passSecond } = journalOn(running, folder.path)
   for (const name of names) offsets.commit('guards', name, 0, 1, 'a consumer')
-  const { log } = running.broker.store as ThreadedStore
+  const { log } = running.broker.store
   const startOffset = log.appendedOffset
   await until(async () => {
     await passSecond()

@@ -5,7 +5,6 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { createQueueRecords } from '../../../../engine/read/queue-records.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
-import type { ThreadedStore } from '../../../../workers/store/threaded-store.ts'
 import { pullFields } from '../../../helpers/running-standalone.ts'
 import { TestClock } from '../../../helpers/test-clock.ts'
 import { PopBroker, type Subscription } from '../pop/pop-broker.ts'
@@ -82,7 +81,7 @@ describe.each(Object.entries(READS))('by %s', (_way, read) => {
   })
 
   test('a message that the replicas have not confirmed is not', async () => {
-    const { building, log } = running.broker.store as ThreadedStore
+    const { building, log } = running.broker.store
     building.limit(log.writtenOffset)
     await reader.send(['one'])
     await keepReading(read)

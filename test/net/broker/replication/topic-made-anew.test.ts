@@ -6,9 +6,9 @@
 import { once } from 'node:events'
 import { type AddressInfo, connect, createServer } from 'node:net'
 import { expect, test } from 'vitest'
-import type { BrokerStore } from '../../../../net/broker/broker-store.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import type { ReadResult } from '../../../../workers/store/threaded-store.ts'
+import type { ThreadedStore } from '../../../../workers/store/threaded-store.ts'
 import { BrokerPair } from '../../../helpers/broker-pair.ts'
 import { sendFields } from '../../../helpers/running-standalone.ts'
 import { whenBuilt } from '../../../helpers/until.ts'
@@ -55,7 +55,7 @@ async function send(
 }
 
 /** The records in the queues of a topic, as a broker returns them. */
-async function recordsOf(store: BrokerStore, topic: string): Promise<readonly ReadResult[]> {
+async function recordsOf(store: ThreadedStore, topic: string): Promise<readonly ReadResult[]> {
   await whenBuilt(store)
   const queueIds = Array.from({ length: QUEUE_COUNT }, (_, queueId) => queueId)
   const request = { queueOffset: 0, messageCountMax: 1000 }

@@ -1,7 +1,6 @@
 import { expect, test, vi } from 'vitest'
 import { TopicConfigs } from '../../../../net/broker/topics/topic-configs.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
-import type { ThreadedStore } from '../../../../workers/store/threaded-store.ts'
 import { BrokerPair } from '../../../helpers/broker-pair.ts'
 import { problemCodes } from '../../../helpers/problem-codes.ts'
 import { sendFields } from '../../../helpers/running-standalone.ts'
@@ -27,7 +26,7 @@ test('a slave keeps its log and is unhealthy until a compacted topic is gone', a
   await until(isReported)
 
   await pair.stop('slave')
-  const { holds, log } = (await pair.startSlave()).store as ThreadedStore
+  const { holds, log } = (await pair.startSlave()).store
   const expire = () => pair.ask('slave', RequestCode.DELETE_EXPIRED_COMMITLOG, {})
   expect(isReported()).toBe(true)
   await expire()

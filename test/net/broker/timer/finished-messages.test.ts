@@ -40,7 +40,7 @@ test('are searched in a log of large messages without blocking the event loop', 
   for (let count = 0; count < 20; count += 1) {
     await running.ask(RequestCode.SEND_MESSAGE_V2, sendFields(topic), Buffer.alloc(100 * KIB))
   }
-  const scan = new FinishedMessages().scan(running.server.broker.store as ThreadedStore, undefined)
+  const scan = new FinishedMessages().scan(running.server.broker.store, undefined)
   expect(await Promise.race([scan, nextTick('other work')])).toBe('other work')
   await scan
 })
