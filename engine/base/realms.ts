@@ -4,8 +4,9 @@
  */
 import { types } from 'node:util'
 
+/** `Error.isError` alone misses the errors of libraries that only inherit from the prototype. */
 export function isError(value: unknown): value is Error {
-  return value instanceof Error || types.isNativeError(value)
+  return value instanceof Error || Error.isError(value)
 }
 
 /** `value` if it is an error, or else an error with its text. */

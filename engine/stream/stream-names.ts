@@ -52,7 +52,7 @@ export function isStreamName(name: unknown): name is string {
   if (typeof name !== 'string' || name === '') return false
   const isShort = name.length * 3 <= STREAM_NAME_BYTES_MAX
   if (!isShort && Buffer.byteLength(name) > STREAM_NAME_BYTES_MAX) return false
-  return (name as string & { isWellFormed(): boolean }).isWellFormed()
+  return name.isWellFormed()
 }
 
 /** Writes a name as keys have it, to the start of `target`. @returns its length */

@@ -5,7 +5,7 @@ import type * as CommandLine from './command-line.ts'
 const BUNDLE = './bundle/command-line.js'
 
 // An older Node would fail later, with a store already open.
-if (Promise.withResolvers === undefined) {
+if (Number.parseInt(process.versions.node, 10) < 26) {
   process.stderr.write(`agena: needs Node 26 or newer, this is ${process.versions.node}\n`)
   process.exit(1)
 }

@@ -73,7 +73,7 @@ export class JsonWriter {
   /** Encodes `text` after the space for the result, and copies it from there with escapes. */
   #anyText(text: string): void {
     // An unpaired surrogate has an escape, but no UTF-8.
-    if (!(text as string & { isWellFormed(): boolean }).isWellFormed()) {
+    if (!text.isWellFormed()) {
       this.raw(JSON.stringify(text))
       return
     }

@@ -13,8 +13,8 @@ import { EnsureError } from './ensure-error.mjs'
 import { programStep } from './progress.mjs'
 import { readIfThere } from './stamp.mjs'
 
-/** The development packages that build the product, and that run the README's examples. */
-const PRODUCT_TOOL = /^(typescript|rolldown.*|rocketmq-client-nodejs|tsx|@types\/.*)$/
+/** The development packages that build the product. */
+const PRODUCT_TOOL = /^(typescript|rolldown.*|rocketmq-client-nodejs|@types\/.*)$/
 
 /** Installs the packages of package-lock.json that `scope` needs, unless node_modules has them. */
 export async function ensureInstalled(root, scope) {

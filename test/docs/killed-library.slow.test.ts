@@ -1,7 +1,7 @@
 /** The programs of the log library's guide are killed at random times, and then finish. */
 // oxlint-disable vitest/no-standalone-expect -- the methods run inside the tests
 
-import { readFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, test, vi } from 'vitest'
@@ -11,7 +11,7 @@ import { type LogReader, openReader } from '../../workers/index.ts'
 import { AgenaProcess } from '../helpers/agena-process.ts'
 import { SeededRandom } from '../helpers/seeded-random.ts'
 import { temporaryFolder } from '../helpers/temporary-folder.ts'
-import { linkPackages, writeCompiled } from './snippet-programs.ts'
+import { linkPackages } from './snippet-programs.ts'
 import { snippetsIn } from './snippets.ts'
 
 const KILL_COUNT = 2
@@ -29,7 +29,7 @@ class Program implements AsyncDisposable {
   /** Only for the program: this process would keep a mode, and it runs other files too. */
   env: Record<string, string> = {}
   readonly #folder = temporaryFolder('guide')
-  readonly #path = join(this.#folder.path, 'program.mjs')
+  readonly #path = join(this.#folder.path, 'program.mts')
   readonly #store: string
   #reader: LogReader | undefined
 
@@ -37,7 +37,7 @@ class Program implements AsyncDisposable {
   static async create(store: string, ...words: string[]): Promise<Program> {
     const program = new Program(store)
     const { code } = GUIDE.find((one) => one.code.includes(`'./${store}'`))!
-    await writeCompiled(program.#path, code.replace('next: 0 }', `next: 0, ${BALLAST} }`))
+    writeFileSync(program.#path, code.replace('next: 0 }', `next: 0, ${BALLAST} }`))
     await program.finish('0', ...words)
     return program
   }

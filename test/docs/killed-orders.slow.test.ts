@@ -14,7 +14,7 @@ import { POSTGRES_MISSING, PostgresServer } from '../helpers/postgres-server.ts'
 import { RunningStandalone } from '../helpers/running-standalone.ts'
 import { temporaryFolder } from '../helpers/temporary-folder.ts'
 import { OP_TOPIC, readQueue } from '../helpers/transactions.ts'
-import { ADDRESS, linkPackages, writeCompiled } from './snippet-programs.ts'
+import { ADDRESS, linkPackages } from './snippet-programs.ts'
 import { snippetsIn } from './snippets.ts'
 
 const KILLER = `
@@ -39,8 +39,8 @@ test.skipIf(POSTGRES_MISSING !== '')(
     await using database = await PostgresServer.start()
     using folder = temporaryFolder('orders')
     linkPackages(folder.path)
-    const program = join(folder.path, 'orders.mjs')
-    await writeCompiled(
+    const program = join(folder.path, 'orders.mts')
+    writeFileSync(
       program,
       orderProgram().replaceAll(ADDRESS, running.server.nameServerAddress),
     )

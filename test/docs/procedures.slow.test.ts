@@ -3,6 +3,7 @@
  * Method: bash runs each line of their blocks, in a network namespace. Variables give servers that
  * belong on different machines their own ports and folders.
  */
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, type TestContext, test } from 'vitest'
 import { packageRoot } from '../../scripts/package-root.ts'
@@ -11,7 +12,7 @@ import { readExpectedStore } from '../helpers/store-fixtures.ts'
 import { unpackFolder } from '../helpers/unpack-folder.ts'
 import { WITH_ROCKETMQ } from '../interop/migration/guide.ts'
 import { hasNamespaces, OperatorHost } from './operator-host.ts'
-import { linkPackages, writeCompiled } from './snippet-programs.ts'
+import { linkPackages } from './snippet-programs.ts'
 import { blocksIn } from './snippets.ts'
 
 /** The reason for each block that does not run. */
@@ -157,8 +158,8 @@ test(
       await host.serve('agena standalone --set enableLmq=true')
       await host.run(setup)
       linkPackages(host.path('.'))
-      await writeCompiled(host.path('worker.mjs'), code)
-      const worker = await host.serve(`${process.execPath} worker.mjs`, {}, /paid\n/)
+      writeFileSync(host.path('worker.mts'), code)
+      const worker = await host.serve(`${process.execPath} worker.mts`, {}, /paid\n/)
       expect(worker.stdout.trim().split('\n')).toEqual(shown)
     },
   ),

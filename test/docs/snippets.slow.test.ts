@@ -18,12 +18,11 @@ import { AgenaProcess } from '../helpers/agena-process.ts'
 import { MARIADB_MISSING, MariadbServer } from '../helpers/mariadb-server.ts'
 import { POSTGRES_MISSING, PostgresServer } from '../helpers/postgres-server.ts'
 import { REDIS_MISSING, RedisServer } from '../helpers/redis-server.ts'
-import { rotating } from '../helpers/rotation.ts'
 import { RunningStandalone, SMALL_STORE } from '../helpers/running-standalone.ts'
 import { type TemporaryFolder, temporaryFolder } from '../helpers/temporary-folder.ts'
 import { createLiteGroup, WILDCARD } from '../net/broker/lite/lite-member.ts'
 import { createTopic } from '../net/grpc/broker-setup.ts'
-import { ADDRESS, linkPackages, RUNNER, writeCompiled } from './snippet-programs.ts'
+import { ADDRESS, linkPackages } from './snippet-programs.ts'
 import { blocksIn, type Snippet, snippetsIn } from './snippets.ts'
 
 const run = promisify(execFile)
@@ -43,6 +42,8 @@ const COMPILER_OPTIONS = {
   module: 'NodeNext',
   types: ['node'],
   strict: true,
+  verbatimModuleSyntax: true,
+  erasableSyntaxOnly: true,
   skipLibCheck: true,
   noEmit: true,
 }
@@ -55,15 +56,12 @@ afterAll(() => folder[Symbol.dispose]())
 
 describe('TypeScript in the manual', () => {
   const snippets = blocksIn('ts')
-  const withThreads = snippets.filter(({ code }) => /from 'agena\/(store|broker)'/.test(code))
-  /** These run under tsx, as the manual says. The others are compiled first, which is faster. */
-  const underTsx = new Set([snippets[0], ...rotating(withThreads)])
 
   beforeAll(async () => {
     linkPackages(folder.path)
     write('package.json', { private: true })
     write('tsconfig.json', { compilerOptions: COMPILER_OPTIONS, include: ['*.mts'] })
-    for (const snippet of snippets) writeFileSync(pathOf(snippet, 'mts'), snippet.code)
+    for (const snippet of snippets) writeFileSync(pathOf(snippet), snippet.code)
   })
 
   test('has the right types', async () => {
@@ -82,17 +80,16 @@ describe('TypeScript in the manual', () => {
     await using broker = isClient ? await brokerFor(snippet) : undefined
     await using database = await databaseFor(snippet.code)
     const code = snippet.code.replaceAll(ADDRESS, broker?.server.nameServerAddress ?? '')
-    const path = pathOf(snippet, underTsx.has(snippet) ? 'mts' : 'mjs')
-    if (underTsx.has(snippet)) writeFileSync(path, code)
-    else await writeCompiled(path, code)
+    const path = pathOf(snippet)
+    writeFileSync(path, code)
     const { exitCode, stderr, stdout } = await runSnippet(path, snippet, database?.env)
     expect(stderr).toBe('')
     expect(stdout.trimEnd().split('\n')).toEqual(snippet.shown.map(linePattern))
     expect(exitCode).toBe(0)
   })
 
-  function pathOf({ page, line }: (typeof snippets)[number], extension: string): string {
-    return join(folder.path, `${basename(page, '.md')}-${line}.${extension}`)
+  function pathOf({ page, line }: (typeof snippets)[number]): string {
+    return join(folder.path, `${basename(page, '.md')}-${line}.mts`)
   }
 
   function write(name: string, content: object): void {
@@ -156,9 +153,7 @@ async function runSnippet(
   databaseEnv: Readonly<Record<string, string>> = {},
 ): ReturnType<AgenaProcess['stop']> {
   using place = temporaryFolder('snippet')
-  const loader = path.endsWith('.mts') ? `--import=${RUNNER}` : ''
-  const options = `--import=${NOTE_LISTENER} ${loader}`
-  const env = { ...databaseEnv, HOME: place.path, NODE_OPTIONS: options }
+  const env = { ...databaseEnv, HOME: place.path, NODE_OPTIONS: `--import=${NOTE_LISTENER}` }
   await using program = new AgenaProcess([], { module: path, cwd: place.path, env })
   if (snippet.code.includes('SIGINT')) {
     const isShown = (): boolean => program.stdout.split('\n').length > snippet.shown.length

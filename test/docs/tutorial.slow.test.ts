@@ -10,7 +10,6 @@ import { expect, type TestContext, test } from 'vitest'
 import { packageRoot } from '../../scripts/package-root.ts'
 import { findProgram } from '../helpers/server-program.ts'
 import { hasNamespaces, OperatorHost } from './operator-host.ts'
-import { RUNNER } from './snippet-programs.ts'
 import { blocksIn, EXAMPLES, exampleCommands, shownBy } from './snippets.ts'
 
 const POLL = { timeout: 60_000, interval: 300 }
@@ -105,7 +104,7 @@ async function startHost({ skip, onTestFinished }: TestContext): Promise<Operato
   host.placeholders = {
     'npm start --': 'agena standalone',
     'npx --no-install ': '',
-    'npx tsx docs/examples': `"${process.execPath}" --import "${RUNNER}" "${EXAMPLES}"`,
+    'node docs/examples': `"${process.execPath}" "${EXAMPLES}"`,
   }
   return host
 }

@@ -215,7 +215,7 @@ function bytesOf(body: LogBody): Buffer {
 
 /** UTF-8 cannot express half of a surrogate pair. */
 function checkText(text: string): string {
-  if ((text as string & { isWellFormed(): boolean }).isWellFormed()) return text
+  if (text.isWellFormed()) return text
   throw illegal('the body has half of a surrogate pair')
 }
 

@@ -6,11 +6,6 @@ export class AsyncScope {
 
   /** Calls `work` in a copy of the context: its `enterWith` reaches no other call. */
   run<T>(work: () => T): T {
-    return this.#resource.runInAsyncScope(isolated<T>, undefined, work)
+    return this.#resource.runInAsyncScope(work)
   }
-}
-
-/** Calls `work` in a copy of the current context. */
-export function isolated<T>(work: () => T): T {
-  return new AsyncResource('agena').runInAsyncScope(work)
 }

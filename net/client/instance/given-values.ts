@@ -20,7 +20,7 @@ export function entriesOf(value: unknown): readonly (readonly [string, unknown])
 
 /** Whether `value` is a string that UTF-8 can encode: one without an unpaired surrogate. */
 export function isText(value: unknown): value is string {
-  return typeof value === 'string' && (value as string & { isWellFormed(): boolean }).isWellFormed()
+  return typeof value === 'string' && value.isWellFormed()
 }
 
 /** A boolean, also as text: it is sent as text anyway. */

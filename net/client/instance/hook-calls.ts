@@ -4,7 +4,7 @@ import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { ClientError } from '../message/client-error.ts'
 import type { ReceivedMessage } from '../message/message.ts'
-import { AsyncScope, isolated } from './async-scope.ts'
+import { AsyncScope } from './async-scope.ts'
 import type {
   CheckForbiddenHook,
   ConsumeHook,
@@ -90,7 +90,7 @@ export class ConsumeHooks extends HookCalls<ConsumeHook> {
   returned(group: string, messages: readonly ReceivedMessage[]): void {
     if (this.isEmpty || messages.length === 0) return
     const context = { group, queue: messages[0]!.queue, messages }
-    isolated(() => {
+    new AsyncScope().run(() => {
       this.before(context)
       this.after(context, { isSuccess: true, returned: 'success' })
     })

@@ -87,7 +87,8 @@ test('AGENA_DEBUG=1 shows where it failed', async () => {
 })
 
 test('a Node that is too old is named in one line', async () => {
-  const env = { NODE_OPTIONS: '--import=data:text/javascript,delete(Promise.withResolvers)' }
-  const stderr = `agena: needs Node 26 or newer, this is ${process.versions.node}\n`
+  const older = "Object.defineProperty(process.versions,'node',{value:'24.1.0'})"
+  const env = { NODE_OPTIONS: `--import=data:text/javascript,${older}` }
+  const stderr = 'agena: needs Node 26 or newer, this is 24.1.0\n'
   expect(await runAgena(['--version'], { env })).toMatchObject({ exitCode: 1, stdout: '', stderr })
 })
