@@ -10,6 +10,7 @@ import {
   unitRecordBytes,
 } from '../format/consume-queue-format.ts'
 import type { ConsumeQueue } from '../queue/consume-queue.ts'
+import { Recent } from '../base/recent.ts'
 
 /** Number of units to read at once and cache: a page of memory. */
 const PAGE_UNITS = Math.floor(PAGE_BYTES / CONSUME_QUEUE_UNIT_BYTES)
@@ -40,7 +41,7 @@ export class BuiltUnits {
   /** For reads that are longer than a cached page, or reach the end of their queue. */
   readonly #longPage: UnitPage
   /** In both the map and the lists, the oldest entry comes first. */
-  readonly #pages = new Map<ConsumeQueue, UnitPage[]>()
+  readonly #pages = new Recent<ConsumeQueue, UnitPage[]>(CACHED_QUEUES_MAX)
   /** The page of the last read, and the index of its first unit there. */
   #page: UnitPage
   #firstIndex = 0
@@ -106,9 +107,8 @@ export class BuiltUnits {
    * are read only once.
    */
   #pagesOf(queue: ConsumeQueue): UnitPage[] | undefined {
-    const pages = this.#pages.get(queue)
+    const pages = this.#pages.peek(queue)
     if (pages !== undefined) return pages
-    if (this.#pages.size >= CACHED_QUEUES_MAX) this.#pages.delete(this.#pages.keys().next().value!)
     this.#pages.set(queue, [])
     return undefined
   }

@@ -8,6 +8,7 @@ import { promises as dns, type LookupAddress } from 'node:dns'
 import { isIP, type LookupFunction } from 'node:net'
 import { callbackify } from 'node:util'
 import { sleep } from '../../engine/base/real-timers.ts'
+import { Recent, SharedLoads } from '../../engine/base/recent.ts'
 
 type Addresses = readonly LookupAddress[]
 
@@ -15,9 +16,9 @@ type Addresses = readonly LookupAddress[]
 const PATIENCE_MS = 100
 const KNOWN_HOSTS_MAX = 4096
 
-const pending = new Map<string, Promise<Addresses>>()
-/** The last results, the oldest first. */
-const known = new Map<string, Addresses>()
+const pending = new SharedLoads<Addresses>()
+/** The last results. */
+const known = new Recent<string, Addresses>(KNOWN_HOSTS_MAX)
 
 /**
  * The IP addresses of a host, sorted. They are of one family, IPv4 if possible: the two addresses
@@ -46,21 +47,15 @@ export const lookup: LookupFunction = (host, options, callback) => {
 }
 
 function timelyLookup(host: string): Promise<Addresses> {
-  const last = known.get(host)
+  const last = known.peek(host)
   if (last === undefined) return sharedLookup(host)
   return Promise.race([sharedLookup(host), sleep(PATIENCE_MS, last, { ref: false })])
 }
 
 function sharedLookup(host: string): Promise<Addresses> {
-  const current = pending.get(host) ?? lookUp(host).finally(() => pending.delete(host))
-  pending.set(host, current)
-  return current
-}
-
-async function lookUp(host: string): Promise<Addresses> {
-  const all = await dns.lookup(host, { all: true })
-  known.delete(host)
-  known.set(host, all)
-  if (known.size > KNOWN_HOSTS_MAX) known.delete(known.keys().next().value!)
-  return all
+  return pending.run(host, async () => {
+    const all = await dns.lookup(host, { all: true })
+    known.set(host, all)
+    return all
+  })
 }

@@ -32,7 +32,7 @@ import { PAGE_UNITS_MAX } from '../../engine/tier/segment-units.ts'
 import type { HistorySearch } from '../read/segment-source.ts'
 import { DownloadVerifier } from './download-verifier.ts'
 import type { ObjectStore } from './object-store.ts'
-import { Recent, SharedLoads } from './recent.ts'
+import { Recent, SharedLoads } from '../../engine/base/recent.ts'
 import { readObject } from './tier-contents.ts'
 
 /** Entries of queues and pages in the cached tables. Each takes about 150 bytes. */

@@ -11,7 +11,7 @@ import { setImmediate } from '../../engine/base/real-timers.ts'
 import { Semaphore } from '../../engine/base/semaphore.ts'
 import { alignDown, KIB, MIB } from '../../engine/base/units.ts'
 import type { LogMemory, LogRange, LogSpan } from '../../engine/read/log-span.ts'
-import { Recent } from './recent.ts'
+import { Recent } from '../../engine/base/recent.ts'
 
 export const BLOCK_BYTES = 256 * KIB
 const REQUEST_BYTES_MAX = 8 * MIB

@@ -14,7 +14,7 @@ import {
 import type { HistorySearch, QueueHistory } from '../read/segment-source.ts'
 import type { Downloads } from './downloads.ts'
 import type { IndexPage } from './history-index.ts'
-import { Recent, SharedLoads } from './recent.ts'
+import { Recent, SharedLoads } from '../../engine/base/recent.ts'
 import type { TieredStore } from './store-tier.ts'
 
 const CACHED_BYTES_MAX = 16 * MIB

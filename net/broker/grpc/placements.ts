@@ -16,6 +16,7 @@ import { isWritablePermission } from '../topics/permission.ts'
 import { routesGroups } from '../topics/topic-attributes.ts'
 import type { GatewayParts } from './gateway-parts.ts'
 import type { GrpcRoutes, Layout } from './grpc-routes.ts'
+import { Recent } from '../../../engine/base/recent.ts'
 
 /** A layout is renewed in the background after this time. Sends wait for one of twice the age. */
 const VALID_MS = 1000
@@ -39,7 +40,7 @@ interface Known {
 export class Placements implements SendPlacement {
   readonly #parts: GatewayParts
   readonly #routes: Pick<GrpcRoutes, 'layoutOf'>
-  readonly #known = new Map<string, Known>()
+  readonly #known = new Recent<string, Known>(TOPIC_COUNT_MAX)
 
   constructor(parts: GatewayParts, routes: Pick<GrpcRoutes, 'layoutOf'>) {
     this.#parts = parts
@@ -55,7 +56,7 @@ export class Placements implements SendPlacement {
   }
 
   whenKnown(topic: string): Promise<void> | undefined {
-    const known = this.#known.get(topic) ?? this.#add(topic)
+    const known = this.#known.peek(topic) ?? this.#add(topic)
     const config = this.#parts.topics.find(topic)?.config
     const isUsable = known.layout !== undefined && known.config === config
     const ageMs = performance.now() - known.atMs
@@ -73,7 +74,7 @@ export class Placements implements SendPlacement {
 
   brokerOf({ topic, groupHashes }: SendSummary, among?: ReadonlySet<string>): string | undefined {
     const { autoCreateTopicEnable, brokerName } = this.#parts.config
-    const known = this.#known.get(topic)!
+    const known = this.#known.peek(topic)!
     const layout = known.layout!
     const writable = layout.brokers.filter(({ writeQueueCount }) => writeQueueCount > 0)
     if (layout.needsOwnAddresses || writable.length === 0) return undefined
@@ -90,13 +91,13 @@ export class Placements implements SendPlacement {
 
   /** Whether brokers choose among all queues of a topic that {@link whenKnown} has looked up. */
   routesGroups(topic: string): boolean {
-    return this.#known.get(topic)?.layout?.routesGroups === true
+    return this.#known.peek(topic)?.layout?.routesGroups === true
   }
 
   /** @throws {StatusError} HA_NOT_AVAILABLE when the group has moved while its send was held */
   queueIdOf(config: TopicConfig, groupHash: number): number {
     const { topicName, writeQueueNums } = config
-    const layout = routesGroups(config) ? this.#known.get(topicName)?.layout : undefined
+    const layout = routesGroups(config) ? this.#known.peek(topicName)?.layout : undefined
     const home = layout?.routesGroups ? homeOf(layout.brokers, groupHash) : undefined
     if (home === undefined) return jumpHash(groupHash, writeQueueNums)
     const { broker, queueId } = home
@@ -108,7 +109,6 @@ export class Placements implements SendPlacement {
   }
 
   #add(topic: string): Known {
-    if (this.#known.size >= TOPIC_COUNT_MAX) this.#known.delete(this.#known.keys().next().value!)
     const known = { atMs: 0, turn: 0 }
     this.#known.set(topic, known)
     return known

@@ -7,6 +7,7 @@ import { performance } from '../../../engine/base/real-timers.ts'
 import { SerialTasks } from '../../../engine/base/serial-tasks.ts'
 import { within } from '../../../engine/base/within.ts'
 import { addressesOfHost } from '../../remoting/host-lookup.ts'
+import { Recent } from '../../../engine/base/recent.ts'
 
 /** For the first lookup of a name, from its request on. Clients wait 3 s for their route. */
 const WAIT_MS = 300
@@ -23,8 +24,7 @@ interface Name {
 }
 
 export class HostNames {
-  /** The least recently used is first. */
-  readonly #names = new Map<string, Name>()
+  readonly #names = new Recent<string, Name>(NAME_COUNT_MAX)
   readonly #turns = new SerialTasks()
   #lookupCount = 0
 
@@ -37,9 +37,7 @@ export class HostNames {
       waitUntilMs: nowMs + WAIT_MS,
       validUntilMs: 0,
     }
-    this.#names.delete(host)
     this.#names.set(host, name)
-    if (this.#names.size > NAME_COUNT_MAX) this.#names.delete(this.#names.keys().next().value!)
     if (nowMs >= name.validUntilMs && this.#lookupCount < LOOKUP_COUNT_MAX) {
       name.lookup ??= this.#lookUp(host, name)
     }

@@ -3,6 +3,7 @@ import type { Caller, PeerAddress } from '../operations.ts'
 import { Client, type ClientParts } from './client.ts'
 import { ClientMemory } from './client-memory.ts'
 import type { TelemetryStream } from './telemetry-stream.ts'
+import { Recent } from '../../../engine/base/recent.ts'
 
 /** The heap of a client, without its key and its renewals. */
 const CLIENT_BYTES = 1536
@@ -24,7 +25,7 @@ export class Clients {
   readonly #parts: ClientParts
   readonly #clients = new Map<string, Client>()
   /** When the last clients have terminated, by their keys. The oldest comes first. */
-  readonly #terminated = new Map<string, number>()
+  readonly #terminated = new Recent<string, number>(TERMINATED_COUNT_MAX)
   readonly #memory: ClientMemory
   /** The calls of a read mostly have one client, and a `Map` compares their keys byte by byte. */
   #found: { readonly key: string; readonly client: Client | undefined } | undefined
@@ -66,8 +67,6 @@ export class Clients {
 
   remove(origin: Origin): void {
     const key = keyOf(origin)
-    const [oldest] = this.#terminated.keys()
-    if (this.#terminated.size >= TERMINATED_COUNT_MAX) this.#terminated.delete(oldest!)
     if (key.length <= TERMINATED_KEY_CHARS_MAX) this.#terminated.set(key, performance.now())
     this.find(origin)?.end('left')
     this.#delete(key)
@@ -79,7 +78,7 @@ export class Clients {
    */
   isLateStream(origin: Origin): boolean {
     const key = keyOf(origin)
-    const terminatedMs = this.#terminated.get(key)
+    const terminatedMs = this.#terminated.peek(key)
     this.#terminated.delete(key)
     return terminatedMs !== undefined && performance.now() - terminatedMs < LATE_STREAM_MS
   }

@@ -24,7 +24,7 @@ export class Recent<Key, Value> {
     return entry.value
   }
 
-  set(key: Key, value: Value, weight: number): void {
+  set(key: Key, value: Value, weight = 1): void {
     this.delete(key)
     this.#weight += weight
     for (const oldest of this.#entries.keys()) {
@@ -52,8 +52,6 @@ export class SharedLoads<Result> {
   readonly #loads = new Map<string, Promise<Result>>()
 
   run(key: string, load: () => Promise<Result>): Promise<Result> {
-    const shared = this.#loads.get(key) ?? load().finally(() => this.#loads.delete(key))
-    this.#loads.set(key, shared)
-    return shared
+    return this.#loads.getOrInsertComputed(key, () => load().finally(() => this.#loads.delete(key)))
   }
 }
