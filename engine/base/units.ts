@@ -9,6 +9,16 @@ export const MINUTE_MS = 60_000
 export const HOUR_MS = 3_600_000
 export const DAY_MS = 86_400_000
 
+/** The units of durations in settings and arguments. */
+export const MS_PER_UNIT: Readonly<Record<string, number>> = {
+  ms: 1,
+  s: SECOND_MS,
+  m: MINUTE_MS,
+  h: HOUR_MS,
+  d: DAY_MS,
+  w: 7 * DAY_MS,
+}
+
 export const US_PER_MS = 1000
 export const NS_PER_MS = 1_000_000
 

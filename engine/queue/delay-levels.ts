@@ -5,15 +5,10 @@
  */
 import { assert } from '../base/assert.ts'
 import { StoreError } from '../base/errors.ts'
+import { MS_PER_UNIT } from '../base/units.ts'
 
 export const DELAY_LEVELS_DEFAULT = '1s 5s 10s 30s 1m 2m 3m 4m 5m 6m 7m 8m 9m 10m 20m 30m 1h 2h'
 
-const MS_OF_UNIT: Readonly<Record<string, number>> = {
-  s: 1000,
-  m: 60 * 1000,
-  h: 60 * 60 * 1000,
-  d: 24 * 60 * 60 * 1000,
-}
 export class DelayLevels {
   /** Topic of waiting delayed messages (TopicValidator.RMQ_SYS_SCHEDULE_TOPIC). */
   readonly topic = 'SCHEDULE_TOPIC_XXXX'
@@ -41,7 +36,7 @@ export class DelayLevels {
 
 function parseLevel(text: string): number {
   const match = /^(\d+)([smhd])$/.exec(text)
-  const unitMs = MS_OF_UNIT[match?.[2] ?? '']
+  const unitMs = MS_PER_UNIT[match?.[2] ?? '']
   if (match === null || unitMs === undefined) {
     throw new StoreError('STORE_OPTION_INVALID', `delay level ${text} is not like 10s, 5m or 2h`)
   }

@@ -1,18 +1,11 @@
 /** Parsers of command line arguments. The error for an invalid one says what is allowed. */
 import { domainToASCII } from 'node:url'
 import { InvalidArgumentError } from 'commander'
-import { GIB, KIB, MIB } from '../../engine/base/units.ts'
+import { GIB, KIB, MIB, MS_PER_UNIT } from '../../engine/base/units.ts'
 import { parseListener } from '../protocol/advertised-address.ts'
 import { parseAddress } from '../remoting/address.ts'
 import { isAddressServer } from '../remoting/address-server.ts'
 
-const MS_PER_UNIT: Readonly<Record<string, number>> = {
-  ms: 1,
-  s: 1000,
-  m: 60_000,
-  h: 3_600_000,
-  d: 86_400_000,
-}
 const BYTES_PER_UNIT: Readonly<Record<string, number>> = {
   b: 1,
   k: KIB,

@@ -1,14 +1,7 @@
 /** Parses times that people type. */
 import { systemClock } from '../../engine/base/real-timers.ts'
+import { MS_PER_UNIT } from '../../engine/base/units.ts'
 
-const UNITS_MS: Readonly<Record<string, number>> = {
-  ms: 1,
-  s: 1000,
-  m: 60_000,
-  h: 3_600_000,
-  d: 86_400_000,
-  w: 604_800_000,
-}
 const AGO = /^-?((?:\d+(?:\.\d+)?(?:ms|[smhdw]))+)(?: ago)?$/
 const PART = /([\d.]+)(ms|[smhdw])/g
 const EPOCH = /^\d+$/
@@ -53,45 +46,40 @@ export function timeOf(text: string, nowMs: number = systemClock()): number | un
   const ago = AGO.exec(given)?.[1]
   if (ago !== undefined) return nowMs - durationOf(ago)
   const date = DATE.exec(given)
-  if (date !== null) return dateOf(date)
   const clock = TODAY.exec(given)
-  if (clock !== null) return lastTimeOfDay(clock, nowMs)
+  try {
+    if (date !== null) return dateOf(date)
+    if (clock !== null) return lastTimeOfDay(clock, nowMs)
+  } catch (error) {
+    if (error instanceof RangeError) return undefined
+    throw error
+  }
   const parsed = NAMED_MONTH.test(given) ? Date.parse(given) : Number.NaN
   return Number.isNaN(parsed) ? undefined : parsed
 }
 
 function durationOf(text: string): number {
   let sumMs = 0
-  for (const [, count, unit] of text.matchAll(PART)) sumMs += Number(count) * UNITS_MS[unit!]!
+  for (const [, count, unit] of text.matchAll(PART)) sumMs += Number(count) * MS_PER_UNIT[unit!]!
   return sumMs
 }
 
-function lastTimeOfDay([, ...parts]: RegExpExecArray, nowMs: number): number | undefined {
-  const [hour = 0, minute = 0, second = 0, millisecond = 0] = clockOf(parts)
-  if (hour > 23 || minute > 59 || second > 59) return undefined
+function lastTimeOfDay([, ...clock]: RegExpExecArray, nowMs: number): number {
+  const { hour, minute, second, millisecond } = clockOf(clock)
   const today = new Date(nowMs).setHours(hour, minute, second, millisecond)
   return today > nowMs ? new Date(today).setDate(new Date(today).getDate() - 1) : today
 }
 
-function dateOf([, year, month, day, ...rest]: RegExpExecArray): number | undefined {
-  const [hour = 0, minute = 0, second = 0, millisecond = 0] = clockOf(rest)
-  const parts = [Number(year), Number(month) - 1, Number(day), hour, minute, second] as const
-  const utcMs = Date.UTC(...parts, millisecond)
-  // 31 February would be in March.
-  const isDay = new Date(utcMs).getUTCDate() === Number(day) && hour < 24
-  if (!isDay || Number(month) > 12 || minute > 59 || second > 59) return undefined
-  const zone = rest[4]
-  return zone === undefined ? new Date(...parts, millisecond).getTime() : utcMs - zoneOffsetMs(zone)
+function dateOf([, year, month, day, ...rest]: RegExpExecArray): number {
+  const date = new Temporal.PlainDate(Number(year), Number(month), Number(day))
+  const time = date.toPlainDateTime(clockOf(rest))
+  const zone = rest[4]?.replace(/^z$/i, 'UTC')
+  // For a local zone such as `TZ=CST-8`, Temporal would take UTC.
+  if (zone === undefined) return Date.parse(time.toString())
+  return time.toZonedDateTime(zone).epochMilliseconds
 }
 
-function clockOf([hour, minute, second, fraction]: readonly (string | undefined)[]): number[] {
-  const milliseconds = (fraction ?? '').slice(0, 3).padEnd(3, '0')
-  return [hour, minute, second, milliseconds].map((part) => Number(part ?? 0))
-}
-
-function zoneOffsetMs(zone: string): number {
-  const [, sign, hours, minutes = '0'] = /^([+-])(\d\d):?(\d\d)?$/.exec(zone) ?? []
-  if (hours === undefined) return 0
-  const offsetMs = Number(hours) * UNITS_MS['h']! + Number(minutes) * UNITS_MS['m']!
-  return sign === '-' ? -offsetMs : offsetMs
+function clockOf([hour = '0', minute = '0', second = '0', fraction = '']: string[]): Temporal.PlainTime {
+  const millisecond = Number(fraction.slice(0, 3).padEnd(3, '0'))
+  return new Temporal.PlainTime(Number(hour), Number(minute), Number(second), millisecond)
 }

@@ -48,6 +48,13 @@ test.each([
   expect(timeMs && new Date(timeMs).toISOString()).toBe(time)
 })
 
+test('a local time follows a zone without a name', () => {
+  process.env['TZ'] = 'CST-8'
+  const timeMs = timeOf('2026-12-18 08:00', NOW_MS)
+  process.env['TZ'] = 'Asia/Shanghai'
+  expect(timeMs).toBe(Date.UTC(2026, 11, 18))
+})
+
 test.each([
   '',
   'soon',
@@ -57,6 +64,8 @@ test.each([
   '2026-02-30',
   '2026-13-01',
   '25:00',
+  '2026-00-10',
+  '2026-01-31T12:00+25:00',
   '2026-01-31T12',
 ])('%j says no time', (text) => {
   expect(timeOf(text, NOW_MS)).toBeUndefined()
