@@ -48,3 +48,16 @@ export function alignDown(value: number, unit: number): number {
   // The operator % is slow for doubles, such as addresses and the positions from another thread.
   return Math.trunc(value / unit) * unit
 }
+
+const SIZE_UNITS = [
+  [1024 * GIB, 'TiB'],
+  [GIB, 'GiB'],
+  [MIB, 'MiB'],
+  [KIB, 'KiB'],
+] as const
+
+/** Formats a size as in `1.5 GiB`. */
+export function byteText(bytes: number): string {
+  const [size, name] = SIZE_UNITS.find(([least]) => bytes >= least) ?? [1, 'B']
+  return size === 1 ? `${Math.max(0, bytes)} B` : `${(bytes / size).toFixed(1)} ${name}`
+}

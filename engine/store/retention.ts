@@ -16,7 +16,7 @@
  * `diskFreeBytesEnough` suspends the percentages.
  */
 import { StoreError } from '../base/errors.ts'
-import { GIB, HOUR_MS, KIB, MIB, MINUTE_MS } from '../base/units.ts'
+import { HOUR_MS, MINUTE_MS, byteText } from '../base/units.ts'
 import { type DiskSpace, diskUsedPercent } from '../file/disk-space.ts'
 import { parseHoursOfDay } from './hours-of-day.ts'
 import type { LogFolderState } from './new-segment-folder.ts'
@@ -265,18 +265,6 @@ function shortageOf(
 
 function clamp(value: number, [least, most]: readonly [number, number]): number {
   return Math.min(Math.max(value, least), most)
-}
-
-const UNITS = [
-  [GIB, 'GiB'],
-  [MIB, 'MiB'],
-  [KIB, 'KiB'],
-] as const
-
-/** Formats a size as in `1.5 GiB`. */
-export function byteText(bytes: number): string {
-  const [size, name] = UNITS.find(([least]) => bytes >= least) ?? [1, 'B']
-  return size === 1 ? `${Math.max(0, bytes)} B` : `${(bytes / size).toFixed(1)} ${name}`
 }
 
 function ageText(ageMs: number): string {

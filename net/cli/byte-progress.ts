@@ -1,5 +1,5 @@
 import { performance } from '../../engine/base/real-timers.ts'
-import { GIB, MIB, SECOND_MS } from '../../engine/base/units.ts'
+import { MIB, SECOND_MS, byteText } from '../../engine/base/units.ts'
 
 /** Shows on standard error how many of the bytes to read are done. */
 export interface ByteProgress {
@@ -37,7 +37,7 @@ async function createBar(stream: NodeJS.WriteStream, name: string): Promise<Byte
   return {
     show: (doneBytes, totalBytes) => {
       bar.setTotal(Math.max(1, totalBytes))
-      bar.update(doneBytes, { text: `of ${sizeText(totalBytes)}, ${rate(doneBytes)}` })
+      bar.update(doneBytes, { text: `of ${byteText(totalBytes)}, ${rate(doneBytes)}` })
     },
     end: () => bar.stop(),
   }
@@ -51,13 +51,9 @@ export function createLines(write: (line: string) => void, name: string): BytePr
     show: (doneBytes, totalBytes) => {
       if (performance.now() - lineMs < LINE_EVERY_MS) return
       lineMs = performance.now()
-      const done = `${sizeText(doneBytes)} of ${sizeText(totalBytes)}`
+      const done = `${byteText(doneBytes)} of ${byteText(totalBytes)}`
       write(`${name} ${done}, ${rate(doneBytes)}`)
     },
     end: () => undefined,
   }
-}
-
-function sizeText(bytes: number): string {
-  return bytes < GIB ? `${(bytes / MIB).toFixed(0)} MiB` : `${(bytes / GIB).toFixed(1)} GiB`
 }

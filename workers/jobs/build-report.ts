@@ -2,7 +2,7 @@
 import type { LifecycleStatus } from '../../engine/base/lifecycle.ts'
 import type { Logger } from '../../engine/base/logger.ts'
 import { clearInterval, performance, setInterval } from '../../engine/base/real-timers.ts'
-import { GIB, MIB, SECOND_MS } from '../../engine/base/units.ts'
+import { MIB, SECOND_MS, byteText } from '../../engine/base/units.ts'
 
 /** Smaller parts are rebuilt too quickly for a report. */
 const REPORTED_BYTES_MIN = 256 * MIB
@@ -23,7 +23,6 @@ export function reportBuild(
   const totalBytes = endOffset - redoFromOffset
   if (totalBytes < REPORTED_BYTES_MIN) return
   const startMs = performance.now()
-  const gibibytes = (bytes: number) => (bytes / GIB).toFixed(1)
   const timer = setInterval(() => {
     if (store.status !== 'open') {
       clearInterval(timer)
@@ -33,12 +32,12 @@ export function reportBuild(
     const seconds = (performance.now() - startMs) / SECOND_MS
     const rate = `${(doneBytes / MIB / seconds).toFixed(0)} MiB/s`
     if (doneBytes < totalBytes) {
-      const done = `${gibibytes(doneBytes)} of ${gibibytes(totalBytes)} GiB`
+      const done = `${byteText(doneBytes)} of ${byteText(totalBytes)}`
       logger.info(`building queues and index from the log: ${done}, ${rate}`)
       return
     }
     clearInterval(timer)
     const took = `${seconds.toFixed(1)} s, ${rate}`
-    logger.info(`built queues and index from ${gibibytes(totalBytes)} GiB of the log in ${took}`)
+    logger.info(`built queues and index from ${byteText(totalBytes)} of the log in ${took}`)
   }, EVERY_MS).unref()
 }

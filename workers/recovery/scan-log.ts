@@ -5,7 +5,7 @@
 import { describeError } from '../../engine/base/errors.ts'
 import type { Logger } from '../../engine/base/logger.ts'
 import { performance } from '../../engine/base/real-timers.ts'
-import { GIB, MIB, SECOND_MS } from '../../engine/base/units.ts'
+import { MIB, SECOND_MS, byteText } from '../../engine/base/units.ts'
 import type { SegmentFolders } from '../../engine/file/store-layout.ts'
 import type { LogRecoveryInput, LogScanPlan } from '../../engine/log/log-recovery.ts'
 import type { ScannedRun, ScannedRuns } from '../../engine/log/log-run.ts'
@@ -58,8 +58,8 @@ export async function scanAhead(
     const answers = await runJobs<ScanAnswer>(setup, { script, totalBytes, onProgress })
     const seconds = (performance.now() - startMs) / SECOND_MS
     const rate = (totalBytes / MIB / seconds).toFixed(0)
-    const size = (totalBytes / GIB).toFixed(1)
-    logger.info(`scanned ${size} GiB of the log in ${seconds.toFixed(1)} s, ${rate} MiB/s`)
+    const size = byteText(totalBytes)
+    logger.info(`scanned ${size} of the log in ${seconds.toFixed(1)} s, ${rate} MiB/s`)
     return new Map(answers.map(({ startOffset, run }) => [startOffset, run]))
   } catch (error) {
     logger.warn(`cannot scan the log in several threads, so one scans it: ${describeError(error)}`)

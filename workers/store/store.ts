@@ -253,7 +253,7 @@ export {
   type QueueRecords,
 } from '../../engine/read/queue-records.ts'
 export type { GetRequest } from '../../engine/read/resident-reader.ts'
-export { byteText, type RetentionDecision } from '../../engine/store/retention.ts'
+export type { RetentionDecision } from '../../engine/store/retention.ts'
 export type { TopicNames } from '../../engine/store/topic-names.ts'
 export type { Leases } from '../read/leases.ts'
 export { isTransient } from '../read/read-retry-policy.ts'

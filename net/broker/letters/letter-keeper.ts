@@ -9,7 +9,6 @@ import { performance } from '../../../engine/base/real-timers.ts'
 import { SerialTasks } from '../../../engine/base/serial-tasks.ts'
 import { messagesIn } from '../../../engine/format/stored-message.ts'
 import {
-  byteText,
   type DeletionCause,
   type Holder,
   type Occasion,
@@ -27,6 +26,7 @@ import { REASONS, type Retention } from '../retention/retention.ts'
 import { keyOf } from './letter-ledger.ts'
 import { LetterMover, type LetterMoverParts } from './letter-mover.ts'
 import type { LetterReads } from './letter-reads.ts'
+import { byteText } from '../../../engine/base/units.ts'
 
 const REVIEW_MS = 60_000
 /** Pause after a failed move, and between a slave's looks at its master's progress. */

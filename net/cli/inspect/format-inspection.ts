@@ -1,5 +1,5 @@
 import Table from 'cli-table3'
-import { GIB, KIB, MIB } from '../../../engine/base/units.ts'
+import { byteText } from '../../../engine/base/units.ts'
 import { labelledLines } from '../output-width.ts'
 import type { LockHolder } from './lock-holder.ts'
 import type { StoreInspection } from './store-inspection.ts'
@@ -54,7 +54,7 @@ function overview(inspection: StoreInspection, width: number): string {
     ['last stop', isCleanlyStopped ? 'clean' : 'none yet, or not clean (the abort file is there)'],
     [
       'log',
-      `${formatBytes(log.endOffset - log.startOffset)}, ${log.startOffset} to ${log.endOffset}`,
+      `${byteText(log.endOffset - log.startOffset)}, ${log.startOffset} to ${log.endOffset}`,
     ],
     ['config', configFiles.filter((name) => !name.endsWith('.bak')).join(', ') || 'none'],
   ]
@@ -72,8 +72,8 @@ function overview(inspection: StoreInspection, width: number): string {
 function segmentRows({ log }: StoreInspection): string[][] {
   return log.segments.map(({ name, sizeBytes, diskBytes, firstTimestampMs, hashes }) => [
     name,
-    formatBytes(sizeBytes),
-    formatBytes(diskBytes),
+    byteText(sizeBytes),
+    byteText(diskBytes),
     formatTime(firstTimestampMs),
     hashes,
   ])
@@ -84,7 +84,7 @@ function topicRows({ topics }: StoreInspection): string[][] {
     topic.topic,
     String(topic.queueCount),
     String(topic.messageCount),
-    formatBytes(topic.diskBytes),
+    byteText(topic.diskBytes),
     formatTime(topic.firstTimestampMs),
     formatTime(topic.lastTimestampMs),
   ])
@@ -98,7 +98,7 @@ function queueRows({ queues }: StoreInspection): string[][] {
     String(queue.maxOffset),
     String(queue.maxOffset - queue.minOffset),
     String(queue.fileCount),
-    formatBytes(queue.diskBytes),
+    byteText(queue.diskBytes),
     formatTime(queue.firstTimestampMs),
     formatTime(queue.lastTimestampMs),
   ])
@@ -108,7 +108,7 @@ function indexRows({ indexFiles }: StoreInspection): string[][] {
   return indexFiles.map((file) => [
     file.name,
     String(file.keyCount),
-    formatBytes(file.diskBytes),
+    byteText(file.diskBytes),
     formatTime(file.beginTimestampMs),
     formatTime(file.endTimestampMs),
     String(file.endPhysicalOffset),
@@ -154,10 +154,4 @@ function formatLock(lock: LockHolder): string {
 
 export function formatTime(timestampMs: number): string {
   return timestampMs === 0 ? '-' : new Date(timestampMs).toISOString()
-}
-
-export function formatBytes(bytes: number): string {
-  if (bytes >= GIB) return `${(bytes / GIB).toFixed(2)} GiB`
-  if (bytes >= MIB) return `${(bytes / MIB).toFixed(2)} MiB`
-  return bytes >= KIB ? `${(bytes / KIB).toFixed(1)} KiB` : `${bytes} B`
 }

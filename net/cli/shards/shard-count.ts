@@ -4,7 +4,7 @@ import { dirname, resolve } from 'node:path'
 import { describeError } from '../../../engine/base/errors.ts'
 import { usableCores, usableMemory } from '../../../engine/base/host.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
-import { GIB, MIB } from '../../../engine/base/units.ts'
+import { MIB, byteText } from '../../../engine/base/units.ts'
 import { diskSpace } from '../../../engine/file/plain-calls.ts'
 import { parseStoreOptions } from '../../../engine/store/store-options.ts'
 import type { BrokerConfig } from '../../broker/options/broker-options.ts'
@@ -66,9 +66,8 @@ export function shardCountOf(
   const freeBytes = freeBytesAt(resolve(store.logDirectories?.[0] ?? storeDirectory))
   const freeSegments = freeBytes / parseStoreOptions(store).segmentBytes
   const count = fittingCount({ cores, memoryBytes, freeSegments, existingCount })
-  const gib = (bytes: number) => `${(bytes / GIB).toFixed(1)} GiB`
-  const limits = `cores: ${Number(cores.toFixed(2))}, memory: ${gib(memoryBytes)}`
-  const facts = `${limits}, free disk space: ${gib(freeBytes)}, shards with data: ${existingCount}`
+  const limits = `cores: ${Number(cores.toFixed(2))}, memory: ${byteText(memoryBytes)}`
+  const facts = `${limits}, free disk space: ${byteText(freeBytes)}, shards with data: ${existingCount}`
   if (count <= supportedCount({ cores, memoryBytes })) {
     logger.info(`--shards auto is ${count} (${facts})`)
   } else logger.warn(`--shards auto is ${count}, more than fit, to serve all messages (${facts})`)

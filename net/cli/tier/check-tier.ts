@@ -3,8 +3,8 @@ import process from 'node:process'
 import { verifyTier } from '../../../workers/tier/verify-tier.ts'
 import { EXIT_FAILURE } from '../exit-codes.ts'
 import { reportFailure } from '../failure.ts'
-import { formatBytes } from '../inspect/format-inspection.ts'
 import type { FoundTier, TierOutput } from './found-tier.ts'
+import { byteText } from '../../../engine/base/units.ts'
 
 export async function checkTier({ download, location, objects }: FoundTier): Promise<TierOutput> {
   const { failure, ...found } = await download('verify', (show) => verifyTier(objects, show))
@@ -14,7 +14,7 @@ export async function checkTier({ download, location, objects }: FoundTier): Pro
   if (!isComplete) reportFailure(failure)
   if (isDamaged || !isComplete) process.exitCode = EXIT_FAILURE
   const lines = [
-    `${location}: checked ${checkedCount} objects, ${formatBytes(checkedBytes)}`,
+    `${location}: checked ${checkedCount} objects, ${byteText(checkedBytes)}`,
     ...(skippedCount > 0 ? [`skipped, because the writer replaced them: ${skippedCount}`] : []),
     ...faults.map(({ key, fault }) => `${key}: ${fault}`),
     isDamaged ? 'DAMAGED' : isComplete ? 'no corruption' : 'INCOMPLETE',

@@ -1,6 +1,6 @@
 /** `agena store tier list`. It reads only one manifest. */
 
-import { HOUR_MS } from '../../../engine/base/units.ts'
+import { HOUR_MS, byteText } from '../../../engine/base/units.ts'
 import {
   endOf,
   type LogPiece,
@@ -9,7 +9,7 @@ import {
   tablesKey,
 } from '../../../engine/tier/manifest.ts'
 import { listStates, type TierState } from '../../../workers/tier/shared-manifest.ts'
-import { fittingTable, formatBytes, formatTime } from '../inspect/format-inspection.ts'
+import { fittingTable, formatTime } from '../inspect/format-inspection.ts'
 import { labelledLines, outputWidth } from '../output-width.ts'
 import type { FoundTier, TierArguments, TierOutput } from './found-tier.ts'
 
@@ -95,7 +95,7 @@ function formatListing(listing: TierListing, width: number): string {
     ['tier', listing.location],
     ['writer', `${writer.place}, term ${writer.term}, epoch ${writer.epoch}`],
     ['log', `${sizeOf(listing)}, ${startOffset} to ${endOffset}`],
-    ['tail', `${formatBytes(tailBytes)} (objects: ${tail.length})`],
+    ['tail', `${byteText(tailBytes)} (objects: ${tail.length})`],
     ['tables', listing.tables.join(', ') || 'none'],
     ['state of', `${formatTime(listing.savedMs)}, number ${listing.state}`],
   ]
@@ -126,5 +126,5 @@ function hoursOf(ms: number): string {
 }
 
 function sizeOf({ startOffset, endOffset }: Range): string {
-  return formatBytes(endOffset - startOffset)
+  return byteText(endOffset - startOffset)
 }
