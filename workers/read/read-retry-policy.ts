@@ -13,6 +13,7 @@ import { LimitedLogger } from '../../engine/base/limited-logger.ts'
 import type { Logger } from '../../engine/base/logger.ts'
 import { clearTimeout, performance, setTimeout } from '../../engine/base/real-timers.ts'
 import { TimeHistogram } from '../../engine/base/time-histogram.ts'
+import { backoffMs } from '../../engine/base/backoff.ts'
 
 /** Less than the 3 s that clients wait for a response. */
 export const RETRY_TIMEOUT_MS = 2_000
@@ -42,7 +43,8 @@ export class ReadRetryPolicy {
   /** @throws {StoreError} the last failure, or `STORE_CLOSED` */
   async repeat<Result>(attempt: () => Promise<Result>): Promise<Result> {
     let deadlineMs: number | undefined
-    for (let pauseMs = FIRST_PAUSE_MS; ; pauseMs = Math.min(2 * pauseMs, PAUSE_MS_MAX)) {
+    for (let count = 1; ; count += 1) {
+      const pauseMs = backoffMs(count, FIRST_PAUSE_MS, PAUSE_MS_MAX)
       try {
         return await attempt()
       } catch (error) {

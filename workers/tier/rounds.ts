@@ -4,6 +4,7 @@ import { LimitedLogger } from '../../engine/base/limited-logger.ts'
 import type { Logger } from '../../engine/base/logger.ts'
 import { clearTimeout, performance, setTimeout, sleep } from '../../engine/base/real-timers.ts'
 import type { StoreConfig } from '../../engine/store/store-options.ts'
+import { backoffMs } from '../../engine/base/backoff.ts'
 
 const FIRST_RETRY_MS = 100
 const RETRY_MS_MAX = 10_000
@@ -23,7 +24,7 @@ export class Rounds {
   #isWanted = false
   /** For callers that wait for the next round. */
   #next: PromiseWithResolvers<void> | undefined
-  #retryMs = FIRST_RETRY_MS
+  #failureCount = 0
 
   constructor(round: () => Promise<void>, store: { readonly config: StoreConfig }, logger: Logger) {
     this.#round = round
@@ -64,7 +65,8 @@ export class Rounds {
    * @throws {StoreError} the last failure, after that says no or the time is over
    */
   async insist(endMs: number, mayGoOn: (failure: StoreError) => boolean): Promise<void> {
-    for (let pauseMs = FIRST_RETRY_MS; ; pauseMs = Math.min(2 * pauseMs, INSISTING_MS_MAX)) {
+    for (let count = 1; ; count += 1) {
+      const pauseMs = backoffMs(count, FIRST_RETRY_MS, INSISTING_MS_MAX)
       try {
         return await this.next()
       } catch (error) {
@@ -79,7 +81,7 @@ export class Rounds {
   noteProgress(): void {
     if (this.problem !== undefined) this.#logger.info('the tier works again')
     this.problem = undefined
-    this.#retryMs = FIRST_RETRY_MS
+    this.#failureCount = 0
   }
 
   async stop(): Promise<void> {
@@ -108,8 +110,9 @@ export class Rounds {
     } catch (error) {
       const failure = this.#report(error)
       waiting?.reject(failure)
-      pauseMs = Math.min(this.#retryMs, this.#store.config.tierIntervalMs)
-      this.#retryMs = Math.min(2 * this.#retryMs, RETRY_MS_MAX)
+      this.#failureCount += 1
+      const maxMs = Math.min(RETRY_MS_MAX, this.#store.config.tierIntervalMs)
+      pauseMs = backoffMs(this.#failureCount, FIRST_RETRY_MS, maxMs)
     }
     this.#running = undefined
     if (this.#next !== undefined) this.#begin()

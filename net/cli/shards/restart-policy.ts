@@ -1,3 +1,5 @@
+import { backoffMs } from '../../../engine/base/backoff.ts'
+
 /** Limits for restarts of a process. */
 export interface RestartTimes {
   /** Delay before the first restart. It doubles with each further one. @default 500 */
@@ -35,8 +37,7 @@ export class RestartPolicy {
     const { delayMs, delayMsMax, startsMax, steadyMs } = this.#times
     if (ranMs >= steadyMs) this.#startCount = 0
     if (this.#startCount === startsMax) return undefined
-    const waitMs = Math.min(delayMsMax, delayMs * 2 ** this.#startCount)
     this.#startCount += 1
-    return waitMs
+    return backoffMs(this.#startCount, delayMs, delayMsMax)
   }
 }

@@ -8,6 +8,7 @@ import type { DecodedPull, DecodeRange } from '../message/pulled-messages.ts'
 import type { PullResult } from './pull-client.ts'
 import { EXCESS_SHARE, type PullCounts, PullSize } from './pull-size.ts'
 import type { QueueBuffer } from './queue-buffer.ts'
+import { backoffMs } from '../../../engine/base/backoff.ts'
 
 /** Options of a {@link QueuePuller}. */
 export interface QueuePullerOptions {
@@ -134,9 +135,8 @@ export class QueuePuller {
     const kind = error instanceof AgenaError ? error.code : 'other'
     log.failed(`pull ${kind}`, `pull of ${queueKey(queue)} failed`, error)
     if (responseCode !== undefined && UNKNOWN_CODES.has(responseCode)) await onUnknownSubscription()
-    const pauseMs = Math.min(PAUSE_MS_MIN * 2 ** this.#failureCount, PAUSE_MS_MAX)
     this.#failureCount += 1
-    return this.#pause(pauseMs)
+    return this.#pause(backoffMs(this.#failureCount, PAUSE_MS_MIN, PAUSE_MS_MAX))
   }
 
   async #pause(pauseMs: number): Promise<void> {

@@ -10,6 +10,7 @@ import { inParallel } from '../instance/in-parallel.ts'
 import { PeriodicTask } from '../instance/periodic-task.ts'
 import type { MessageQueue } from '../message/message-queue.ts'
 import { isRetryTopic } from '../message/resource-name.ts'
+import { backoffMs } from '../../../engine/base/backoff.ts'
 
 /** Options of a {@link Rebalancer}. */
 export interface RebalancerOptions {
@@ -88,8 +89,8 @@ export class Rebalancer {
     this.#incompleteCount = isComplete ? 0 : this.#incompleteCount + 1
     const { intervalMs } = this.#options
     if (isComplete) return intervalMs
-    const pauseMs = INCOMPLETE_MS_MIN * 2 ** (this.#incompleteCount - 1)
-    return Math.min(pauseMs, INCOMPLETE_MS_MAX, intervalMs)
+    const pauseMs = backoffMs(this.#incompleteCount, INCOMPLETE_MS_MIN, INCOMPLETE_MS_MAX)
+    return Math.min(pauseMs, intervalMs)
   }
 
   async #rebalanceTopic(topic: string, members: Members): Promise<boolean> {

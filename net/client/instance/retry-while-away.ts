@@ -1,5 +1,6 @@
 import { performance, sleep } from '../../../engine/base/real-timers.ts'
 import { isServerAway } from './remote-failure.ts'
+import { backoffMs } from '../../../engine/base/backoff.ts'
 
 /** First and longest pause before a call is repeated, in milliseconds. */
 const PAUSE_MS_MIN = 50
@@ -7,7 +8,7 @@ const PAUSE_MS_MAX = 500
 
 /** The pause after so many failures, in milliseconds. */
 export function retryPauseMs(failureCount: number): number {
-  return Math.min(PAUSE_MS_MIN * 2 ** (failureCount - 1), PAUSE_MS_MAX)
+  return backoffMs(failureCount, PAUSE_MS_MIN, PAUSE_MS_MAX)
 }
 
 /**

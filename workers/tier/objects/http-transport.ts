@@ -82,6 +82,7 @@ export class HttpTransport {
     return { agent, proxy, bulk }
   }
 
+  /** Node's `proxyEnv` leaks each socket whose TLS handshake hangs in the tunnel. */
   #tunnel(
     proxy: URL,
     { hostname, port }: URL,
@@ -121,7 +122,8 @@ function requestAt(proxy: URL, fields: Fields, options: ClientRequestArgs): Clie
 }
 
 /**
- * Reads the variables as curl does. No message repeats a value: it may contain a password.
+ * Reads the variables as curl does: Node's `NO_PROXY` has no subnets, and no subdomains without a
+ * leading dot. No message repeats a value: it may contain a password.
  * @throws {StoreError} `STORE_OPTION_INVALID`
  */
 export function proxyFor(url: URL, env: NodeJS.ProcessEnv): URL | undefined {

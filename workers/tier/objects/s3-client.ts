@@ -15,6 +15,7 @@ import { corrected, redirectOf, regionIn, type S3Location, s3LocationOf } from '
 import { encode, encodePath, type Fields, type Signable, sign } from './s3-signature.ts'
 import { elementsOf, errorCodeOf } from './s3-xml.ts'
 import { CLOSED, invalid, unavailable } from './unavailable.ts'
+import { backoffMs } from '../../../engine/base/backoff.ts'
 
 const PAUSE_MS_MIN = 50
 const PAUSE_MS_MAX = 2000
@@ -132,8 +133,7 @@ export class S3Client {
       failedMs ??= performance.now() - silentMs
       return Math.max(failedMs + retryMs - performance.now(), 0)
     }
-    // The first retry is immediate, for a kept connection that the server has just closed.
-    for (let pauseMs = 0; ; pauseMs = Math.min(2 * pauseMs || PAUSE_MS_MIN, PAUSE_MS_MAX)) {
+    for (let count = 0; ; count += 1) {
       try {
         const response = await this.#sendWithCorrections(request)
         const isThrottled = response.status === 429 && request.method === 'PUT'
@@ -144,6 +144,8 @@ export class S3Client {
         const mayPass = silentMs > 0 || TRANSIENT_ERRORS.test(systemErrorCode(error) ?? '')
         if (!mayPass || restMs(silentMs) === 0) throw error
       }
+      // The first retry is immediate, for a kept connection that the server has just closed.
+      const pauseMs = count === 0 ? 0 : backoffMs(count, PAUSE_MS_MIN, PAUSE_MS_MAX)
       const waitMs = Math.min(pauseMs * (1 - Math.random() / 2), Math.ceil(restMs()) + 1)
       await sleep(waitMs, undefined, { signal: this.closed })
     }
