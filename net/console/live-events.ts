@@ -60,8 +60,7 @@ async function* events(
     if (newest !== undefined) {
       const now: Now = newest
       newest = undefined
-      const known = texts.get(now) ?? {}
-      texts.set(now, known)
+      const known = texts.getOrInsert(now, {})
       known[language] ??= eventText('now', watch.translated(now, language))
       yield known[language]
       await session?.verify()

@@ -34,8 +34,7 @@ export class LiveBrokers {
 
   hear(heartbeat: Heartbeat, connection: Connection): void {
     const { brokerName, brokerId } = heartbeat
-    const group = this.#groups.get(brokerName) ?? new Map<number, HeardBroker>()
-    this.#groups.set(brokerName, group)
+    const group = this.#groups.getOrInsertComputed(brokerName, () => new Map())
     group.set(brokerId, { heartbeat, connection, heardMs: this.#now() })
   }
 

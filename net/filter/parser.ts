@@ -239,9 +239,7 @@ class Parser {
   }
 
   #indexOf(name: string): number {
-    const index = this.#names.get(name) ?? this.#names.size
-    this.#names.set(name, index)
-    return index
+    return this.#names.getOrInsert(name, this.#names.size)
   }
 
   #string(): string {

@@ -88,11 +88,7 @@ export class ServerList {
   #current(): readonly Entry[] {
     const texts = this.#configured()
     for (const text of this.#entries.keys()) if (!texts.includes(text)) this.#entries.delete(text)
-    return texts.map((text) => {
-      const entry = this.#entries.get(text) ?? new Entry(text, this.#warn)
-      this.#entries.set(text, entry)
-      return entry
-    })
+    return texts.map((text) => this.#entries.getOrInsertComputed(text, () => new Entry(text, this.#warn)))
   }
 }
 

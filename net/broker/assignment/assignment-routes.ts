@@ -122,10 +122,7 @@ async function allocateQueues(
 const RANKS = new WeakMap<readonly string[], ReadonlyMap<string, number>>()
 
 function ranksOf(clientIds: readonly string[]): ReadonlyMap<string, number> {
-  const ranks =
-    RANKS.get(clientIds) ?? new Map(clientIds.toSorted(compareText).map((id, at) => [id, at]))
-  RANKS.set(clientIds, ranks)
-  return ranks
+  return RANKS.getOrInsertComputed(clientIds, () => new Map(clientIds.toSorted(compareText).map((id, at) => [id, at])))
 }
 
 /** A client that pops gets its share and those of the next members, or all (allocate4Pop). */

@@ -121,11 +121,7 @@ export class ClientRegistry implements Capability {
     data: ConsumerData,
     subscriptions: readonly SubscriptionData[] | undefined,
   ): boolean {
-    let group = this.#consumers.get(data.groupName)
-    if (group === undefined) {
-      group = new ConsumerGroupInfo(data.groupName)
-      this.#consumers.set(data.groupName, group)
-    }
+    const group = this.#consumers.getOrInsertComputed(data.groupName, () => new ConsumerGroupInfo(data.groupName))
     if (!group.consumesAs(data)) this.#version += 1
     const isNew = group.join(member, data)
     this.#membershipsOf(member.connection).consumerGroups.add(group.name)
@@ -135,11 +131,7 @@ export class ClientRegistry implements Capability {
   }
 
   registerProducer(group: string, member: ClientMember): void {
-    let members = this.#producers.get(group)
-    if (members === undefined) {
-      members = new Map()
-      this.#producers.set(group, members)
-    }
+    const members = this.#producers.getOrInsertComputed(group, () => new Map())
     members.set(member.connection, member)
     // Replies are addressed by client id, so another user must not take over one that is in use.
     const owner = this.#producersById.get(member.clientId) ?? member

@@ -82,8 +82,7 @@ function consumerList(clients: ClientRegistry, request: RemotingCommand): Remoti
     const remark = `no consumer for this group, ${consumerGroup}`
     throw new BrokerError(ResponseCode.SYSTEM_ERROR, remark)
   }
-  const body = LISTS.get(clientIds) ?? encodeBody(ConsumerList, { consumerIdList: [...clientIds] })
-  LISTS.set(clientIds, body)
+  const body = LISTS.getOrInsertComputed(clientIds, () => encodeBody(ConsumerList, { consumerIdList: [...clientIds] }))
   return createResponse(request, ResponseCode.SUCCESS, { body })
 }
 

@@ -52,7 +52,7 @@ function sharedIdsOf(group: ConsumerGroupInfo): [clientId: string, Connection[]]
   const byId = new Map<string, Connection[]>()
   for (const { channel, clientId } of group.members) {
     if (channel.remoting === undefined) continue
-    byId.set(clientId, [...(byId.get(clientId) ?? []), channel.remoting])
+    byId.getOrInsert(clientId, []).push(channel.remoting)
   }
   return [...byId].filter(([, connections]) => connections.length > 1)
 }

@@ -163,11 +163,7 @@ export class ConsumerFilters {
 
   #put(entry: ConsumerFilter): void {
     const { topic, consumerGroup } = entry.data
-    let filters = this.#filters.get(topic)
-    if (filters === undefined) {
-      filters = new Map()
-      this.#filters.set(topic, filters)
-    }
+    const filters = this.#filters.getOrInsertComputed(topic, () => new Map())
     if (filters.get(consumerGroup)?.data === entry.data) return
     filters.set(consumerGroup, entry)
     this.#file.noteChange()

@@ -147,8 +147,7 @@ export class GrpcCluster implements Cluster {
   }
 
   #refresh(address: string): Promise<void> {
-    const listing: Listing = this.#listings.get(address) ?? { masters: new Map(), validUntilMs: 0 }
-    this.#listings.set(address, listing)
+    const listing = this.#listings.getOrInsertComputed(address, () => ({ masters: new Map(), validUntilMs: 0 }))
     listing.asking ??= this.#ask(address, listing).finally(() => (listing.asking = undefined))
     return listing.asking
   }

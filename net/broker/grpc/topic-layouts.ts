@@ -207,8 +207,7 @@ export class TopicLayouts extends SavedMap<TopicLayout> implements ReplicatedTab
   /** It may be starting, or RocketMQ may have taken over. Name servers list it in both cases. */
   #mayGetPortBack(name: string): boolean {
     const nowMs = performance.now()
-    const sinceMs = this.#portlessSinceMs.get(name) ?? nowMs
-    this.#portlessSinceMs.set(name, sinceMs)
+    const sinceMs = this.#portlessSinceMs.getOrInsert(name, nowMs)
     return nowMs - sinceMs < this.#parts.config.grpcAbsentBrokerMs
   }
 

@@ -191,8 +191,7 @@ function boundGroups({ groups }: LiteAdminParts): Map<string, string[]> {
   for (const config of groups.values()) {
     const parent = boundTopicOf(config)
     if (parent === undefined) continue
-    if (!bound.has(parent)) bound.set(parent, [])
-    bound.get(parent)!.push(config.groupName)
+    bound.getOrInsert(parent, []).push(config.groupName)
   }
   return bound
 }

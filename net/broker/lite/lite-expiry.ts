@@ -121,8 +121,7 @@ export class LiteExpiry implements Capability {
       if (dueMs > nowMs) sweep.dueMs = Math.min(sweep.dueMs, dueMs)
       else if (!isEmpty && this.#hasUnread(id)) sweep.unreadCount += 1
       else if (isEmpty || !offsets.light.hasRecent(id)) {
-        if (!due.has(parent.name)) due.set(parent.name, [])
-        due.get(parent.name)!.push(streams.escapedNameOf(id))
+        due.getOrInsert(parent.name, []).push(streams.escapedNameOf(id))
       }
     }
     return due
@@ -152,7 +151,7 @@ export class LiteExpiry implements Capability {
       for (const group of groups.values()) {
         if (!isWildcardGroup(group)) continue
         const bound = boundTopicOf(group)
-        byParent.set(bound, [...(byParent.get(bound) ?? []), group.groupName])
+        byParent.getOrInsert(bound, []).push(group.groupName)
       }
     }
     return this.#wildcards.byParent.get(parent) ?? []

@@ -42,11 +42,7 @@ export class QueueLocks implements Capability {
     nowMs: number,
     connection?: QueueLock['connection'],
   ): MessageQueue[] {
-    let locks = this.#locks.get(group)
-    if (locks === undefined) {
-      locks = new Map()
-      this.#locks.set(group, locks)
-    }
+    const locks = this.#locks.getOrInsertComputed(group, () => new Map())
     const held: MessageQueue[] = []
     for (const queue of queues) {
       const key = keyOf(queue)

@@ -545,10 +545,5 @@ function entryOf<Key, InnerKey, Value>(
   },
   key: Key,
 ): Map<InnerKey, Value> {
-  let inner = outer.get(key)
-  if (inner === undefined) {
-    inner = new Map()
-    outer.set(key, inner)
-  }
-  return inner
+  return outer.getOrInsertComputed(key, () => new Map())
 }

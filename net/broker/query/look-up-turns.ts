@@ -27,8 +27,7 @@ interface Line {
 export function inTurn(lookUp: LookUp): RequestHandler {
   const lines = new WeakMap<Connection, Line>()
   return async (request, connection) => {
-    const line = lines.get(connection) ?? { running: new Semaphore(RUNNING_COUNT_MAX) }
-    lines.set(connection, line)
+    const line = lines.getOrInsertComputed(connection, () => ({ running: new Semaphore(RUNNING_COUNT_MAX) }))
     const previousTurn = line.latestTurn
     const turn = Promise.withResolvers<void>()
     line.latestTurn = turn.promise

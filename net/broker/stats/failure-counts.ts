@@ -12,11 +12,7 @@ export class FailureCounts {
   count(name: string, responseCode: number, times = 1): void {
     this.total += times
     const known = this.#isKnown(name) ? name : ''
-    let codes = this.#counts.get(known)
-    if (codes === undefined) {
-      codes = new Map()
-      this.#counts.set(known, codes)
-    }
+    const codes = this.#counts.getOrInsertComputed(known, () => new Map())
     codes.set(responseCode, (codes.get(responseCode) ?? 0) + times)
   }
 

@@ -99,7 +99,7 @@ export async function comparedTables<T>(
     const variants = new Map<string | undefined, string[]>()
     for (const { broker, described } of tables) {
       const text = described.get(name)?.toSorted().join('\n')
-      variants.set(text, [...(variants.get(text) ?? []), broker])
+      variants.getOrInsert(text, []).push(broker)
     }
     if (variants.size === 1) continue
     const places = [...variants].map(([text, brokers]) => {

@@ -95,7 +95,7 @@ export class Ledger {
     const voters = used.length > 0 ? used : offers
     const found = new Map<string, OfferedEntry[]>()
     for (const entry of voters.flatMap(({ entries }) => entries)) {
-      found.set(idOf(entry), [...(found.get(idOf(entry)) ?? []), entry])
+      found.getOrInsert(idOf(entry), []).push(entry)
     }
     const spread: string[] = []
     for (const [id, [first, ...others]] of found) {

@@ -85,7 +85,7 @@ function groupedBy<T>(
       const what = typeof item === 'string' ? item : JSON.stringify(item)
       throw new ClientError('CLIENT_OPTION_INVALID', `there is no machine room for ${what}`)
     }
-    rooms.set(room, [...(rooms.get(room) ?? []), item])
+    rooms.getOrInsert(room, []).push(item)
   }
   return rooms
 }

@@ -24,9 +24,7 @@ export class Outages {
   }
 
   static of(logger: Logger): Outages {
-    const known = byLogger.get(logger) ?? new Outages(logger)
-    byLogger.set(logger, known)
-    return known
+    return byLogger.getOrInsertComputed(logger, () => new Outages(logger))
   }
 
   /** Logs the outage of `server`, or counts one more failure in it. */

@@ -101,12 +101,7 @@ export class RouteCache {
    * @throws {ClientError} as {@link RouteCacheOptions.fetch}
    */
   refresh(topic: string): Promise<TopicRoute | undefined> {
-    let refreshing = this.#refreshing.get(topic)
-    if (refreshing === undefined) {
-      refreshing = this.#refresh(topic).finally(() => this.#refreshing.delete(topic))
-      this.#refreshing.set(topic, refreshing)
-    }
-    return refreshing
+    return this.#refreshing.getOrInsertComputed(topic, () => this.#refresh(topic).finally(() => this.#refreshing.delete(topic)))
   }
 
   /** Keeps the route of a topic in use, see {@link forgetGone}. */

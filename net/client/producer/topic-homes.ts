@@ -106,8 +106,7 @@ export class TopicHomes {
 
   /** Never rejects. */
   renew(topic: string): Promise<void> {
-    const known = this.#known.get(topic) ?? {}
-    this.#known.set(topic, known)
+    const known = this.#known.getOrInsert(topic, {})
     known.renewal ??= this.#renew(topic, known).finally(() => (known.renewal = undefined))
     return known.renewal
   }

@@ -284,8 +284,7 @@ export class ClusterWatch implements Closable {
     for (const part of progress) {
       if (isSystemGroup(part.group)) continue
       gone.delete(part.group)
-      let group = this.#groups.get(part.group)
-      if (group === undefined) this.#groups.set(part.group, (group = new GroupTrack(part.group)))
+      const group = this.#groups.getOrInsertComputed(part.group, () => new GroupTrack(part.group))
       group.look(brokerName, part, atMs)
     }
     for (const name of gone) {

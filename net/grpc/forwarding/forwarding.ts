@@ -159,8 +159,7 @@ async function forwardAcks(
   const shares = new Map<string, number[]>()
   for (const [at, { receiptHandle }] of entries.entries()) {
     const owner = brokerOfReceipt(receiptHandle, ownName) || ownName
-    if (!shares.has(owner)) shares.set(owner, [])
-    shares.get(owner)!.push(at)
+    shares.getOrInsert(owner, []).push(at)
   }
   if (shares.size > OWNERS_MAX) {
     throw new StatusError(Code.BAD_REQUEST, `a request names at most ${OWNERS_MAX} brokers`)
