@@ -19,7 +19,10 @@ export class MappedSegments {
   /** @param countMax counts only at the first call. @default a share of the kernel's limit */
   static of(budgets: Budgets, countMax?: number): MappedSegments {
     processCountMax ??= mappedSegmentsMax()
-    return byBudgets.getOrInsertComputed(budgets, () => new MappedSegments(budgets, countMax ?? processCountMax))
+    const mapped =
+      byBudgets.get(budgets) ?? new MappedSegments(budgets, countMax ?? processCountMax)
+    byBudgets.set(budgets, mapped)
+    return mapped
   }
 
   private constructor(budgets: Budgets, countMax: number) {

@@ -1,3 +1,4 @@
+import { Recent } from '../base/recent.ts'
 import { PAGE_BYTES } from '../base/units.ts'
 import type { ColdRange } from '../file/cold-range.ts'
 import {
@@ -10,7 +11,6 @@ import {
   unitRecordBytes,
 } from '../format/consume-queue-format.ts'
 import type { ConsumeQueue } from '../queue/consume-queue.ts'
-import { Recent } from '../base/recent.ts'
 
 /** Number of units to read at once and cache: a page of memory. */
 const PAGE_UNITS = Math.floor(PAGE_BYTES / CONSUME_QUEUE_UNIT_BYTES)

@@ -16,7 +16,7 @@
  * `diskFreeBytesEnough` suspends the percentages.
  */
 import { StoreError } from '../base/errors.ts'
-import { HOUR_MS, MINUTE_MS, byteText } from '../base/units.ts'
+import { byteText, HOUR_MS, MINUTE_MS } from '../base/units.ts'
 import { type DiskSpace, diskUsedPercent } from '../file/disk-space.ts'
 import { parseHoursOfDay } from './hours-of-day.ts'
 import type { LogFolderState } from './new-segment-folder.ts'

@@ -7,7 +7,11 @@ import type { Clock } from '../../engine/base/real-timers.ts'
 import { requestFileAccess } from '../../engine/file/file-access.ts'
 import { withStoreCode } from '../../engine/file/system-failure.ts'
 import type { GetRequest } from '../../engine/read/resident-reader.ts'
-import type { ReadResult, ThreadedStore, ThreadedStoreOptions } from '../../workers/store/threaded-store.ts'
+import type {
+  ReadResult,
+  ThreadedStore,
+  ThreadedStoreOptions,
+} from '../../workers/store/threaded-store.ts'
 import { type HealthCheck, STARTING, STOPPING } from '../protocol/health.ts'
 import { exposureWarnings } from '../remoting/exposure.ts'
 import type { ThreadServerOptions } from '../web/thread-messages.ts'
@@ -49,6 +53,8 @@ interface StoreOwner {
   }
 }
 
+// oxlint-disable typescript/no-unsafe-declaration-merging, typescript/no-empty-interface
+/** Programs can read its store. */
 export interface Broker extends StoreOwner {}
 
 /** A running broker: a master, a slave, or a member of a group whose master a controller elects. */

@@ -1,5 +1,5 @@
 import { performance } from '../../engine/base/real-timers.ts'
-import { MIB, SECOND_MS, byteText } from '../../engine/base/units.ts'
+import { byteText, MIB, SECOND_MS } from '../../engine/base/units.ts'
 
 /** Shows on standard error how many of the bytes to read are done. */
 export interface ByteProgress {

@@ -79,7 +79,12 @@ function dateOf([, year, month, day, ...rest]: RegExpExecArray): number {
   return time.toZonedDateTime(zone).epochMilliseconds
 }
 
-function clockOf([hour = '0', minute = '0', second = '0', fraction = '']: string[]): Temporal.PlainTime {
+function clockOf([
+  hour = '0',
+  minute = '0',
+  second = '0',
+  fraction = '',
+]: string[]): Temporal.PlainTime {
   const millisecond = Number(fraction.slice(0, 3).padEnd(3, '0'))
   return new Temporal.PlainTime(Number(hour), Number(minute), Number(second), millisecond)
 }

@@ -2,8 +2,9 @@
  * The topic attribute `reserve.time`: for how long the messages of a topic are kept. RocketMQ has
  * it for tiered storage, as a number of hours, and takes 0 and -1 for none. Units are Agena's.
  */
-import type { TopicConfig } from './topic-config.ts'
+
 import { MS_PER_UNIT } from '../../engine/base/units.ts'
+import type { TopicConfig } from './topic-config.ts'
 
 export const RESERVE_TIME = 'reserve.time'
 

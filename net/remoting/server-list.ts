@@ -88,7 +88,9 @@ export class ServerList {
   #current(): readonly Entry[] {
     const texts = this.#configured()
     for (const text of this.#entries.keys()) if (!texts.includes(text)) this.#entries.delete(text)
-    return texts.map((text) => this.#entries.getOrInsertComputed(text, () => new Entry(text, this.#warn)))
+    return texts.map((text) =>
+      this.#entries.getOrInsertComputed(text, () => new Entry(text, this.#warn)),
+    )
   }
 }
 

@@ -211,9 +211,7 @@ function docAt(file: SourceFile, start: number): DocText {
   const tagOf = (name: string): string =>
     paragraphsOf(tags.find((tag) => tag.startsWith(name))?.slice(name.length) ?? '')
   return {
-    text: paragraphsOf(
-      text.replaceAll(/@param (\w+)/g, '`$1`:'),
-    ),
+    text: paragraphsOf(text.replaceAll(/@param (\w+)/g, '`$1`:')),
     defaultText: tagOf('@default'),
     throwsText: tagOf('@throws').replace(/^\{(Client|Store)Error\} /, ''),
   }

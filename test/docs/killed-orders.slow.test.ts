@@ -40,10 +40,7 @@ test.skipIf(POSTGRES_MISSING !== '')(
     using folder = temporaryFolder('orders')
     linkPackages(folder.path)
     const program = join(folder.path, 'orders.mts')
-    writeFileSync(
-      program,
-      orderProgram().replaceAll(ADDRESS, running.server.nameServerAddress),
-    )
+    writeFileSync(program, orderProgram().replaceAll(ADDRESS, running.server.nameServerAddress))
     const killer = join(folder.path, 'killer.mjs')
     writeFileSync(killer, KILLER)
     const run = (order: readonly string[], kill?: 'before' | 'after'): AgenaProcess => {

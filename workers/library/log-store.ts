@@ -158,10 +158,7 @@ export class LogStore extends BackgroundLifecycle {
    * 4 MiB, and into one segment.
    * @throws `STORE_CONFLICT` when a queue or stream does not end where it should; as `append`
    */
-  async commit(
-    messages: Iterable<LogInput>,
-    options: CommitOptions = {},
-  ): Promise<AppendResult[]> {
+  async commit(messages: Iterable<LogInput>, options: CommitOptions = {}): Promise<AppendResult[]> {
     this.#assertOpen()
     return commit(this.#parts, messages, options)
   }

@@ -8,12 +8,12 @@
  * - Every other error, such as a corrupt record, ends the read at once.
  */
 
+import { backoffMs } from '../../engine/base/backoff.ts'
 import { describeError, StoreError, systemErrorCode } from '../../engine/base/errors.ts'
 import { LimitedLogger } from '../../engine/base/limited-logger.ts'
 import type { Logger } from '../../engine/base/logger.ts'
 import { clearTimeout, performance, setTimeout } from '../../engine/base/real-timers.ts'
 import { TimeHistogram } from '../../engine/base/time-histogram.ts'
-import { backoffMs } from '../../engine/base/backoff.ts'
 
 /** Less than the 3 s that clients wait for a response. */
 export const RETRY_TIMEOUT_MS = 2_000

@@ -5,7 +5,7 @@
 import { describeError } from '../../engine/base/errors.ts'
 import type { Logger } from '../../engine/base/logger.ts'
 import { performance } from '../../engine/base/real-timers.ts'
-import { MIB, SECOND_MS, byteText } from '../../engine/base/units.ts'
+import { byteText, MIB, SECOND_MS } from '../../engine/base/units.ts'
 import type { SegmentFolders } from '../../engine/file/store-layout.ts'
 import type { LogRecoveryInput, LogScanPlan } from '../../engine/log/log-recovery.ts'
 import type { ScannedRun, ScannedRuns } from '../../engine/log/log-run.ts'

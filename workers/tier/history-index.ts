@@ -2,6 +2,7 @@
 import { crc32 } from 'node:zlib'
 import { systemErrorCode } from '../../engine/base/errors.ts'
 import { performance } from '../../engine/base/real-timers.ts'
+import { Recent, SharedLoads } from '../../engine/base/recent.ts'
 import { alignDown } from '../../engine/base/units.ts'
 import {
   CONSUME_QUEUE_UNIT_BYTES,
@@ -32,7 +33,6 @@ import { PAGE_UNITS_MAX } from '../../engine/tier/segment-units.ts'
 import type { HistorySearch } from '../read/segment-source.ts'
 import { DownloadVerifier } from './download-verifier.ts'
 import type { ObjectStore } from './object-store.ts'
-import { Recent, SharedLoads } from '../../engine/base/recent.ts'
 import { readObject } from './tier-contents.ts'
 
 /** Entries of queues and pages in the cached tables. Each takes about 150 bytes. */

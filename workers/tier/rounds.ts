@@ -1,10 +1,11 @@
 /** Runs the rounds of a tier one after the other, repeats those that fail, and reports them. */
+
+import { backoffMs } from '../../engine/base/backoff.ts'
 import { describeError, StoreError } from '../../engine/base/errors.ts'
 import { LimitedLogger } from '../../engine/base/limited-logger.ts'
 import type { Logger } from '../../engine/base/logger.ts'
 import { clearTimeout, performance, setTimeout, sleep } from '../../engine/base/real-timers.ts'
 import type { StoreConfig } from '../../engine/store/store-options.ts'
-import { backoffMs } from '../../engine/base/backoff.ts'
 
 const FIRST_RETRY_MS = 100
 const RETRY_MS_MAX = 10_000

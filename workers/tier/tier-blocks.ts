@@ -8,10 +8,10 @@
  * A single read costs one block. A replay soon has requests of several MiB in flight.
  */
 import { setImmediate } from '../../engine/base/real-timers.ts'
+import { Recent } from '../../engine/base/recent.ts'
 import { Semaphore } from '../../engine/base/semaphore.ts'
 import { alignDown, KIB, MIB } from '../../engine/base/units.ts'
 import type { LogMemory, LogRange, LogSpan } from '../../engine/read/log-span.ts'
-import { Recent } from '../../engine/base/recent.ts'
 
 export const BLOCK_BYTES = 256 * KIB
 const REQUEST_BYTES_MAX = 8 * MIB

@@ -1,4 +1,6 @@
 /** The queues in a tier, as the event loop sees them: their ranges, and pages of their units. */
+
+import { Recent, SharedLoads } from '../../engine/base/recent.ts'
 import { MIB } from '../../engine/base/units.ts'
 import type { QueueKey } from '../../engine/queue/built-counts.ts'
 import type { ClockSteps } from '../../engine/queue/clock-steps.ts'
@@ -14,7 +16,6 @@ import {
 import type { HistorySearch, QueueHistory } from '../read/segment-source.ts'
 import type { Downloads } from './downloads.ts'
 import type { IndexPage } from './history-index.ts'
-import { Recent, SharedLoads } from '../../engine/base/recent.ts'
 import type { TieredStore } from './store-tier.ts'
 
 const CACHED_BYTES_MAX = 16 * MIB

@@ -122,7 +122,10 @@ async function allocateQueues(
 const RANKS = new WeakMap<readonly string[], ReadonlyMap<string, number>>()
 
 function ranksOf(clientIds: readonly string[]): ReadonlyMap<string, number> {
-  return RANKS.getOrInsertComputed(clientIds, () => new Map(clientIds.toSorted(compareText).map((id, at) => [id, at])))
+  return RANKS.getOrInsertComputed(
+    clientIds,
+    () => new Map(clientIds.toSorted(compareText).map((id, at) => [id, at])),
+  )
 }
 
 /** A client that pops gets its share and those of the next members, or all (allocate4Pop). */

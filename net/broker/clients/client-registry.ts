@@ -121,7 +121,10 @@ export class ClientRegistry implements Capability {
     data: ConsumerData,
     subscriptions: readonly SubscriptionData[] | undefined,
   ): boolean {
-    const group = this.#consumers.getOrInsertComputed(data.groupName, () => new ConsumerGroupInfo(data.groupName))
+    const group = this.#consumers.getOrInsertComputed(
+      data.groupName,
+      () => new ConsumerGroupInfo(data.groupName),
+    )
     if (!group.consumesAs(data)) this.#version += 1
     const isNew = group.join(member, data)
     this.#membershipsOf(member.connection).consumerGroups.add(group.name)

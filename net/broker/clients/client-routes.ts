@@ -82,7 +82,9 @@ function consumerList(clients: ClientRegistry, request: RemotingCommand): Remoti
     const remark = `no consumer for this group, ${consumerGroup}`
     throw new BrokerError(ResponseCode.SYSTEM_ERROR, remark)
   }
-  const body = LISTS.getOrInsertComputed(clientIds, () => encodeBody(ConsumerList, { consumerIdList: [...clientIds] }))
+  const body = LISTS.getOrInsertComputed(clientIds, () =>
+    encodeBody(ConsumerList, { consumerIdList: [...clientIds] }),
+  )
   return createResponse(request, ResponseCode.SUCCESS, { body })
 }
 

@@ -147,7 +147,10 @@ export class GrpcCluster implements Cluster {
   }
 
   #refresh(address: string): Promise<void> {
-    const listing = this.#listings.getOrInsertComputed(address, () => ({ masters: new Map(), validUntilMs: 0 }))
+    const listing = this.#listings.getOrInsertComputed(address, () => ({
+      masters: new Map(),
+      validUntilMs: 0,
+    }))
     listing.asking ??= this.#ask(address, listing).finally(() => (listing.asking = undefined))
     return listing.asking
   }

@@ -6,6 +6,7 @@
  * earlier messages may still wait there.
  */
 import { performance } from '../../../engine/base/real-timers.ts'
+import { Recent } from '../../../engine/base/recent.ts'
 import { within } from '../../../engine/base/within.ts'
 import type { BrokerQueues, SendPlacement, SendSummary } from '../../grpc/operations.ts'
 import { Code, StatusError } from '../../grpc/protocol/status.ts'
@@ -16,7 +17,6 @@ import { isWritablePermission } from '../topics/permission.ts'
 import { routesGroups } from '../topics/topic-attributes.ts'
 import type { GatewayParts } from './gateway-parts.ts'
 import type { GrpcRoutes, Layout } from './grpc-routes.ts'
-import { Recent } from '../../../engine/base/recent.ts'
 
 /** A layout is renewed in the background after this time. Sends wait for one of twice the age. */
 const VALID_MS = 1000

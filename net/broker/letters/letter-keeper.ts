@@ -7,6 +7,7 @@ import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { performance } from '../../../engine/base/real-timers.ts'
 import { SerialTasks } from '../../../engine/base/serial-tasks.ts'
+import { byteText } from '../../../engine/base/units.ts'
 import { messagesIn } from '../../../engine/format/stored-message.ts'
 import {
   type DeletionCause,
@@ -26,7 +27,6 @@ import { REASONS, type Retention } from '../retention/retention.ts'
 import { keyOf } from './letter-ledger.ts'
 import { LetterMover, type LetterMoverParts } from './letter-mover.ts'
 import type { LetterReads } from './letter-reads.ts'
-import { byteText } from '../../../engine/base/units.ts'
 
 const REVIEW_MS = 60_000
 /** Pause after a failed move, and between a slave's looks at its master's progress. */

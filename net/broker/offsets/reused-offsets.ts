@@ -545,5 +545,10 @@ function entryOf<Key, InnerKey, Value>(
   },
   key: Key,
 ): Map<InnerKey, Value> {
-  return outer.getOrInsertComputed(key, () => new Map())
+  let inner = outer.get(key)
+  if (inner === undefined) {
+    inner = new Map()
+    outer.set(key, inner)
+  }
+  return inner
 }

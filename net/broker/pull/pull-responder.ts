@@ -3,11 +3,7 @@
  * store's memory.
  */
 
-import {
-  GetStatus,
-  type Leases,
-  type QueueRecords,
-} from '../../../workers/store/store.ts'
+import { GetStatus, type Leases, type QueueRecords } from '../../../workers/store/store.ts'
 import {
   buildPullResponseHead,
   PULL_RESPONSE_HEAD_BYTES_MAX,

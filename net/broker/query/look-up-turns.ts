@@ -27,7 +27,9 @@ interface Line {
 export function inTurn(lookUp: LookUp): RequestHandler {
   const lines = new WeakMap<Connection, Line>()
   return async (request, connection) => {
-    const line = lines.getOrInsertComputed(connection, () => ({ running: new Semaphore(RUNNING_COUNT_MAX) }))
+    const line = lines.getOrInsertComputed(connection, () => ({
+      running: new Semaphore(RUNNING_COUNT_MAX),
+    }))
     const previousTurn = line.latestTurn
     const turn = Promise.withResolvers<void>()
     line.latestTurn = turn.promise

@@ -52,10 +52,7 @@ function overview(inspection: StoreInspection, width: number): string {
     ['store', directory],
     ['in use', formatLock(lock)],
     ['last stop', isCleanlyStopped ? 'clean' : 'none yet, or not clean (the abort file is there)'],
-    [
-      'log',
-      `${byteText(log.endOffset - log.startOffset)}, ${log.startOffset} to ${log.endOffset}`,
-    ],
+    ['log', `${byteText(log.endOffset - log.startOffset)}, ${log.startOffset} to ${log.endOffset}`],
     ['config', configFiles.filter((name) => !name.endsWith('.bak')).join(', ') || 'none'],
   ]
   if (hold !== undefined) rows.push(['log held', hold.reason])

@@ -4,7 +4,7 @@ import { dirname, resolve } from 'node:path'
 import { describeError } from '../../../engine/base/errors.ts'
 import { usableCores, usableMemory } from '../../../engine/base/host.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
-import { MIB, byteText } from '../../../engine/base/units.ts'
+import { byteText, MIB } from '../../../engine/base/units.ts'
 import { diskSpace } from '../../../engine/file/plain-calls.ts'
 import { parseStoreOptions } from '../../../engine/store/store-options.ts'
 import type { BrokerConfig } from '../../broker/options/broker-options.ts'
@@ -67,7 +67,8 @@ export function shardCountOf(
   const freeSegments = freeBytes / parseStoreOptions(store).segmentBytes
   const count = fittingCount({ cores, memoryBytes, freeSegments, existingCount })
   const limits = `cores: ${Number(cores.toFixed(2))}, memory: ${byteText(memoryBytes)}`
-  const facts = `${limits}, free disk space: ${byteText(freeBytes)}, shards with data: ${existingCount}`
+  const disk = `free disk space: ${byteText(freeBytes)}`
+  const facts = `${limits}, ${disk}, shards with data: ${existingCount}`
   if (count <= supportedCount({ cores, memoryBytes })) {
     logger.info(`--shards auto is ${count} (${facts})`)
   } else logger.warn(`--shards auto is ${count}, more than fit, to serve all messages (${facts})`)

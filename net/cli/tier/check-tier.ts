@@ -1,10 +1,10 @@
 /** `agena store tier verify`. */
 import process from 'node:process'
+import { byteText } from '../../../engine/base/units.ts'
 import { verifyTier } from '../../../workers/tier/verify-tier.ts'
 import { EXIT_FAILURE } from '../exit-codes.ts'
 import { reportFailure } from '../failure.ts'
 import type { FoundTier, TierOutput } from './found-tier.ts'
-import { byteText } from '../../../engine/base/units.ts'
 
 export async function checkTier({ download, location, objects }: FoundTier): Promise<TierOutput> {
   const { failure, ...found } = await download('verify', (show) => verifyTier(objects, show))

@@ -1,6 +1,6 @@
 /** `agena store tier list`. It reads only one manifest. */
 
-import { HOUR_MS, byteText } from '../../../engine/base/units.ts'
+import { byteText, HOUR_MS } from '../../../engine/base/units.ts'
 import {
   endOf,
   type LogPiece,

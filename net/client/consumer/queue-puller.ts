@@ -1,3 +1,4 @@
+import { backoffMs } from '../../../engine/base/backoff.ts'
 import { AgenaError } from '../../../engine/base/errors.ts'
 import { performance, sleep, systemClock } from '../../../engine/base/real-timers.ts'
 import { ResponseCode } from '../../protocol/response-code.ts'
@@ -8,7 +9,6 @@ import type { DecodedPull, DecodeRange } from '../message/pulled-messages.ts'
 import type { PullResult } from './pull-client.ts'
 import { EXCESS_SHARE, type PullCounts, PullSize } from './pull-size.ts'
 import type { QueueBuffer } from './queue-buffer.ts'
-import { backoffMs } from '../../../engine/base/backoff.ts'
 
 /** Options of a {@link QueuePuller}. */
 export interface QueuePullerOptions {

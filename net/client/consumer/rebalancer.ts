@@ -1,3 +1,4 @@
+import { backoffMs } from '../../../engine/base/backoff.ts'
 import { performance } from '../../../engine/base/real-timers.ts'
 import { ConsumerList, GetConsumerListByGroupRequestHeader } from '../../protocol/consumer-list.ts'
 import { encodeHeaderFields } from '../../protocol/header-table.ts'
@@ -10,7 +11,6 @@ import { inParallel } from '../instance/in-parallel.ts'
 import { PeriodicTask } from '../instance/periodic-task.ts'
 import type { MessageQueue } from '../message/message-queue.ts'
 import { isRetryTopic } from '../message/resource-name.ts'
-import { backoffMs } from '../../../engine/base/backoff.ts'
 
 /** Options of a {@link Rebalancer}. */
 export interface RebalancerOptions {

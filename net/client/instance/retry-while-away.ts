@@ -1,6 +1,6 @@
+import { backoffMs } from '../../../engine/base/backoff.ts'
 import { performance, sleep } from '../../../engine/base/real-timers.ts'
 import { isServerAway } from './remote-failure.ts'
-import { backoffMs } from '../../../engine/base/backoff.ts'
 
 /** First and longest pause before a call is repeated, in milliseconds. */
 const PAUSE_MS_MIN = 50

@@ -101,7 +101,9 @@ export class RouteCache {
    * @throws {ClientError} as {@link RouteCacheOptions.fetch}
    */
   refresh(topic: string): Promise<TopicRoute | undefined> {
-    return this.#refreshing.getOrInsertComputed(topic, () => this.#refresh(topic).finally(() => this.#refreshing.delete(topic)))
+    return this.#refreshing.getOrInsertComputed(topic, () =>
+      this.#refresh(topic).finally(() => this.#refreshing.delete(topic)),
+    )
   }
 
   /** Keeps the route of a topic in use, see {@link forgetGone}. */

@@ -4,10 +4,10 @@
  */
 import { isIP } from 'node:net'
 import { performance } from '../../../engine/base/real-timers.ts'
+import { Recent } from '../../../engine/base/recent.ts'
 import { SerialTasks } from '../../../engine/base/serial-tasks.ts'
 import { within } from '../../../engine/base/within.ts'
 import { addressesOfHost } from '../../remoting/host-lookup.ts'
-import { Recent } from '../../../engine/base/recent.ts'
 
 /** For the first lookup of a name, from its request on. Clients wait 3 s for their route. */
 const WAIT_MS = 300

@@ -1,9 +1,9 @@
 import { performance } from '../../../engine/base/real-timers.ts'
+import { Recent } from '../../../engine/base/recent.ts'
 import type { Caller, PeerAddress } from '../operations.ts'
 import { Client, type ClientParts } from './client.ts'
 import { ClientMemory } from './client-memory.ts'
 import type { TelemetryStream } from './telemetry-stream.ts'
-import { Recent } from '../../../engine/base/recent.ts'
 
 /** The heap of a client, without its key and its renewals. */
 const CLIENT_BYTES = 1536

@@ -114,7 +114,10 @@ test('read and messages return what a query returns', async () => {
   await store.append({ topic: 'T', body: '1', keys: 'k', tags: 'a', properties: { entries: '3' } })
   const [found] = await store.query('T', 'k')
   await using followed = store.messages('T', 0)
-  for (const message of [(await store.read('T', 0, 0)).messages[0], (await followed.next()).value]) {
+  for (const message of [
+    (await store.read('T', 0, 0)).messages[0],
+    (await followed.next()).value,
+  ]) {
     expect(message).toMatchObject({ keys: ['k'], tags: 'a' })
     expect(JSON.stringify(message)).toBe(JSON.stringify(found))
   }

@@ -1,5 +1,6 @@
 import { setMaxListeners } from 'node:events'
 import process from 'node:process'
+import { backoffMs } from '../../../engine/base/backoff.ts'
 import { StoreError, systemErrorCode } from '../../../engine/base/errors.ts'
 import { performance, sleep, systemClock } from '../../../engine/base/real-timers.ts'
 import type { TierAccess } from '../object-store.ts'
@@ -15,7 +16,6 @@ import { corrected, redirectOf, regionIn, type S3Location, s3LocationOf } from '
 import { encode, encodePath, type Fields, type Signable, sign } from './s3-signature.ts'
 import { elementsOf, errorCodeOf } from './s3-xml.ts'
 import { CLOSED, invalid, unavailable } from './unavailable.ts'
-import { backoffMs } from '../../../engine/base/backoff.ts'
 
 const PAUSE_MS_MIN = 50
 const PAUSE_MS_MAX = 2000

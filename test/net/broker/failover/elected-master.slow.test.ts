@@ -1,8 +1,8 @@
 /** Brokers whose master a controller elects: what is acknowledged stays, and clients go on. */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { expect, it, vi } from 'vitest'
-import { BrokerInstance } from '../../../../net/broker/broker-instance.ts'
 import { messagesIn } from '../../../../engine/format/stored-message.ts'
+import { BrokerInstance } from '../../../../net/broker/broker-instance.ts'
 import { SlaveFeed } from '../../../../net/broker/replication/slave-feed.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { ResponseCode } from '../../../../net/protocol/response-code.ts'

@@ -118,9 +118,7 @@ test('an overdue flush causes a handover only to a member that has flushed more'
   using _slow = vi.spyOn(group.broker('two').store, 'flushedOffset', 'get').mockReturnValue(0)
   await expectSend(group, 'one')
   const overdue = new StoreError('STORE_NOT_READY', 'overdue')
-  using _ = vi
-    .spyOn(group.broker('one').store, 'obstacle', 'get')
-    .mockReturnValue(overdue)
+  using _ = vi.spyOn(group.broker('one').store, 'obstacle', 'get').mockReturnValue(overdue)
   expect(problemCodes(group.broker('one').healthChecks())).toEqual(['FLUSH_STALLED'])
   const { progress, log } = group.broker('three').store
   await progress.whenFlushed(log.writtenOffset)

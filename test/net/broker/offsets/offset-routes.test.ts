@@ -7,12 +7,12 @@
 
 import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest'
-import { ResidentReader } from '../../../../engine/read/resident-reader.ts'
 import { silentLogger } from '../../../../engine/base/logger.ts'
 import { MIB } from '../../../../engine/base/units.ts'
 import { hostOf } from '../../../../engine/format/host.ts'
 import { createRecordSource } from '../../../../engine/format/record-encoder.ts'
 import { AppendOutcome } from '../../../../engine/log/append-outcome.ts'
+import { ResidentReader } from '../../../../engine/read/resident-reader.ts'
 import type { ClientRegistry } from '../../../../net/broker/clients/client-registry.ts'
 import { ConsumerOffsets } from '../../../../net/broker/offsets/consumer-offsets.ts'
 import { ConsumerPositions } from '../../../../net/broker/offsets/consumer-positions.ts'

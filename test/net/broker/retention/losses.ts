@@ -3,7 +3,6 @@ import { expect } from 'vitest'
 import { decodeBody } from '../../../../net/protocol/json-shape.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { ConsumeStats, type OffsetWrapper } from '../../../../net/protocol/topic-stats.ts'
-import type { ThreadedStore } from '../../../../workers/store/threaded-store.ts'
 import { until } from '../../../helpers/until.ts'
 import { type Ask, numbered, type PopBroker, type Subscription } from '../pop/pop-broker.ts'
 
@@ -36,7 +35,7 @@ export async function filled(running: PopBroker): Promise<Subscription> {
   return reader
 }
 
-export const storeOf = ({ store }: PopBroker['broker']) => store as ThreadedStore
+export const storeOf = ({ store }: PopBroker['broker']) => store
 
 export const whenMinOffset = (reader: Subscription, offset: number) =>
   until(async () => (await minOffsetOf(reader)) === offset)

@@ -10,7 +10,6 @@ import { Conditions } from '../../../../net/broker/base/conditions.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { ResponseCode } from '../../../../net/protocol/response-code.ts'
 import type { ServerList } from '../../../../net/remoting/server-list.ts'
-import type { RetentionLoop } from '../../../../workers/retention/retention-loop.ts'
 import { BrokerPair } from '../../../helpers/broker-pair.ts'
 import type { Fields } from '../../../helpers/request-of.ts'
 import { sendFields } from '../../../helpers/running-standalone.ts'
@@ -127,6 +126,6 @@ test('the end of the log is flushed before a segment is deleted', async () => {
   while (log.segments.count < 2) await broker.send('T', {}, 600_000)
   await progress.whenFlushed(log.writtenOffset)
   await broker.send('T')
-  await (retention as RetentionLoop).deleteBefore(log.segments.segmentBytes)
+  await retention.deleteBefore(log.segments.segmentBytes)
   expect(broker.isFlushed()).toBe(true)
 })

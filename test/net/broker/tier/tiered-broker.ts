@@ -7,7 +7,6 @@ import { messagesIn } from '../../../../engine/format/stored-message.ts'
 import type { StoreOptions } from '../../../../engine/store/store-options.ts'
 import type { Manifest } from '../../../../engine/tier/manifest.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
-import type { ThreadedStore } from '../../../../workers/store/threaded-store.ts'
 import { FolderStore } from '../../../../workers/tier/objects/folder-store.ts'
 import { salvageStore } from '../../../../workers/tier/salvage.ts'
 import type { Fields } from '../../../helpers/request-of.ts'
@@ -39,7 +38,7 @@ export async function tieredBroker(more: StoreOptions = {}) {
     ...more,
   }
   const running = await PopBroker.start({ brokerName: 'broker-a', store })
-  const engine = () => running.broker.store as unknown as ThreadedStore
+  const engine = () => running.broker.store
   const tier = () => engine().tier!
   return {
     running,

@@ -5,7 +5,6 @@ import { KIB } from '../../../../engine/base/units.ts'
 import { LogScanner } from '../../../../engine/log/log-scanner.ts'
 import { FinishedMessages } from '../../../../net/broker/timer/finished-messages.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
-import type { ThreadedStore } from '../../../../workers/store/threaded-store.ts'
 import { newName, RunningStandalone, sendFields } from '../../../helpers/running-standalone.ts'
 import { TestClock } from '../../../helpers/test-clock.ts'
 import { sendLater, whenDelivered } from '../../../helpers/waiting-messages.ts'
@@ -25,7 +24,7 @@ test('are found despite a failed read, and known until their slots are done', as
   finished.begin(startMs)
   const failure = Object.assign(new Error('too many open files'), { code: 'EMFILE' })
   using _failing = vi.spyOn(LogScanner.prototype, 'at').mockThrowOnce(failure)
-  await clock.hurry(finished.scan(store as ThreadedStore, undefined), 1_000)
+  await clock.hurry(finished.scan(store, undefined), 1_000)
   finished.forgetBefore(Math.floor(startMs / 1000) + 10)
   expect(finished.isEmpty).toBe(false)
   expect(finished.firstCopyOffset).toBe(0)

@@ -6,7 +6,6 @@ import { expect, test, vi } from 'vitest'
 import { silentLogger } from '../../../../engine/base/logger.ts'
 import { AppendOutcome } from '../../../../engine/log/append-outcome.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
-import type { RetentionLoop } from '../../../../workers/retention/retention-loop.ts'
 import { RunningStandalone, sendFields } from '../../../helpers/running-standalone.ts'
 import {
   COMMIT,
@@ -42,7 +41,7 @@ async function start() {
   const deleteFirstSegment = async () => {
     for (let count = 0; count < 2; count += 1) await send('', 600_000)
     const { log, retention } = broker.store
-    await (retention as RetentionLoop).deleteBefore(log.segments.segmentBytes)
+    await retention.deleteBefore(log.segments.segmentBytes)
   }
   const close = () => running[Symbol.asyncDispose]()
   return { running, errors, values, send, deleteFirstSegment, [Symbol.asyncDispose]: close }
@@ -89,7 +88,7 @@ test('a disk without any room does not wait for transactions, and reports their 
   const { log, retention } = running.server.broker.store
   const appends = vi.spyOn(log, 'append').mockReturnValue(AppendOutcome.DISK_FULL)
   const ending = endHalf(running, rolledBack, ROLLBACK)
-  await (retention as RetentionLoop).deleteBefore(log.segments.segmentBytes)
+  await retention.deleteBefore(log.segments.segmentBytes)
   appends.mockRestore()
   await ending
   await expect.poll(() => values(OPEN), WAIT).toEqual([0])
