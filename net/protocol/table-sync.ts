@@ -53,10 +53,9 @@ export interface TableSyncRequest {
   readonly slaveId: number
   /** Whether the slave's store accepts messages, and has no overdue flush. */
   readonly canWrite: boolean
-  /** Earlier releases do not send it. */
-  readonly flushedOffset: number | undefined
+  readonly flushedOffset: number
   /** Bytes of its log from which it has yet to build queues, index and timer. */
-  readonly backlogBytes: number | undefined
+  readonly backlogBytes: number
   readonly room?: SlaveRoom | undefined
   /** `term` and `decision` of the last response that the slave has adopted and saved. */
   readonly term: string
@@ -68,8 +67,8 @@ export interface TableSyncRequest {
 export const TableSyncRequest = object<TableSyncRequest>({
   slaveId: int64,
   canWrite: boolean,
-  flushedOffset: optional(int64),
-  backlogBytes: optional(int64),
+  flushedOffset: int64,
+  backlogBytes: int64,
   room: optional(
     object<SlaveRoom>({
       shortage: optional(text),

@@ -41,13 +41,13 @@ export interface TableFeedsParts {
   readonly onAcknowledged: () => void
 }
 
-/** A slave that synchronizes tables. Those of RocketMQ and of earlier releases only poll. */
+/** A slave that synchronizes tables. Those of RocketMQ only poll. */
 export interface TableReplica {
   /** The latest decision that it has saved; 0 before the first of this term. */
   readonly decision: number
   readonly canWrite: boolean
-  readonly flushedOffset?: number | undefined
-  readonly backlogBytes?: number | undefined
+  readonly flushedOffset: number
+  readonly backlogBytes: number
   readonly room?: SlaveRoom | undefined
   /** Undefined once it is closed. */
   readonly connection: Connection | undefined

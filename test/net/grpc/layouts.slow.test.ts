@@ -104,9 +104,10 @@ test('a broker that returns as RocketMQ leaves like one that stays down', async 
     await client.route(topic)
     return readFileSync(join(folder.path, 'b/agena/topic-layouts.json'), 'utf8')
   }
-  expect(await layout()).toContain('"brokers":{"a"')
+  const portOfA = async () => JSON.parse(await layout())[topic].brokers.a.queues.port
+  expect(await portOfA()).toBeGreaterThan(0)
   await b.server.broker.configure({ grpcAbsentBrokerMs: 1 })
-  await expect.poll(layout).toContain('"brokers":{}')
+  await expect.poll(portOfA).toBe(0)
 })
 
 test.each([
