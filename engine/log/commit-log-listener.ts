@@ -6,7 +6,7 @@ export interface CommitLogListener {
   /** Everything before `writtenOffset` is in the files, with new records of these queues. */
   onWritten(writtenOffset: number, storeTimestampMs: number, queues: readonly QueueTail[]): void
   /** Everything appended at or after `fromOffset` was taken back. */
-  onTakenBack(fromOffset: number, error: StoreError): void
+  onRolledBack(fromOffset: number, error: StoreError): void
   /** Request for a segment that starts at `startOffset`. */
   onSegmentWanted(startOffset: number): void
   /**

@@ -410,7 +410,7 @@ export class CommitLog {
       // A full disk may recover. After any other error the contents of the file are unknown.
       if (failure.code !== 'STORE_DISK_FULL') this.refuse(failure)
       else if (isUrgent && this.#listener.onRoomUrgent?.() === true) return this.#writeStaged()
-      this.#takeBack(failure, paddedEnd)
+      this.#rollBack(failure, paddedEnd)
       return undefined
     }
     this.#staleEnd = 0
@@ -470,14 +470,14 @@ export class CommitLog {
   }
 
   /** Takes back a failed write, of which the file may hold parts up to `paddedEnd`. */
-  #takeBack(error: StoreError, paddedEnd: number): void {
+  #rollBack(error: StoreError, paddedEnd: number): void {
     for (const tail of this.#endWrite()) {
       tail.nextQueueOffset = tail.writtenQueueOffset
       tail.lastRecordEnd = tail.writtenRecordEnd
     }
     this.#segmentFailure = error
     this.#wipe(paddedEnd)
-    this.#listener.onTakenBack(this.#stagedStart, error)
+    this.#listener.onRolledBack(this.#stagedStart, error)
   }
 
   /** Otherwise the next start would find complete records of the failed write. */

@@ -130,7 +130,7 @@ export class LiveStreams extends StreamIndex {
    * Takes back the staged events, because their write has failed. After a staged removal the
    * streams are no longer ready.
    */
-  noteTakenBack(): void {
+  noteRolledBack(): void {
     if (this.hasLostRemoval) this.isReady = false
     const undo = this.#undo
     for (let at = this.#undoEnd - UNDO_FIELDS; at >= 0; at -= UNDO_FIELDS) {
@@ -158,7 +158,7 @@ export class LiveStreams extends StreamIndex {
 
   /** Stops following the log, and forgets what is staged. */
   pause(): void {
-    this.noteTakenBack()
+    this.noteRolledBack()
     this.isReady = false
   }
 

@@ -289,7 +289,7 @@ export class TimerSlots {
   }
 
   /** The copies of the messages taken since the last {@link onWritten} are lost. */
-  onTakenBack(): void {
+  onRolledBack(): void {
     for (let index = 0; this.#taken.get(index, this.#message); index += 1) {
       this.#heap.push(this.#message)
       this.#count(this.#message.topicHash, this.#message.physicalOffset, this.#message.weight, 1)

@@ -118,7 +118,7 @@ export class SteppedStore {
           this.#writtenTimestampMs = timestampMs
           listener.onWritten?.(offset, timestampMs, queues)
         },
-        onTakenBack: (fromOffset, error) => listener.onTakenBack?.(fromOffset, error),
+        onRolledBack: (fromOffset, error) => listener.onRolledBack?.(fromOffset, error),
         onSegmentWanted: (startOffset) => this.#offerSegment(startOffset),
         onFirstStaged: () => listener.onFirstStaged?.(),
       },

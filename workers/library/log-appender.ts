@@ -67,7 +67,7 @@ export class LogAppender {
     }
     this.placer = new Placer(store, retry)
     this.#limit = new SizeLimit(store, retry)
-    store.listen({ onWritten: endWrite, onTakenBack: endWrite, onReady: retry, onReadOnly: retry })
+    store.listen({ onWritten: endWrite, onRolledBack: endWrite, onReady: retry, onReadOnly: retry })
   }
 
   /** Call this right after an append. The appends of one write succeed or fail together. */

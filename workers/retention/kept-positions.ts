@@ -231,7 +231,7 @@ export class Positions implements StoreListener, Holder {
     }
   }
 
-  onTakenBack(_fromOffset: number, error: StoreError): void {
+  onRolledBack(_fromOffset: number, error: StoreError): void {
     if (this.#staged.length === 0) return
     if (this.#staged.splice(0).some(({ entry }) => entry.changes.length === 0)) this.#keep(error)
     this.#countNames()

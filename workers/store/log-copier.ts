@@ -66,7 +66,7 @@ export class LogCopier {
     this.#events = events
     store.listen({
       onReady: () => this.#resume(),
-      onTakenBack: (_, error) => this.#events.onFailed(error),
+      onRolledBack: (_, error) => this.#events.onFailed(error),
     })
     this.restart()
   }

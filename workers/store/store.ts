@@ -11,7 +11,7 @@
  * - `reputOffset` and `flushedOffset` never exceed `log.writtenOffset`, except while replication
  *   truncates the log. That never exceeds `log.appendedOffset`.
  * - An append is staged. It is written when the tick ends, or the buffer or segment is full
- *   (`onWritten`). If that fails, all staged ones are rolled back (`onTakenBack`). Nothing may be
+ *   (`onWritten`). If that fails, all staged ones are rolled back (`onRolledBack`). Nothing may be
  *   acknowledged before it is written.
  * - A queue is a topic and a queue id. Reads and ranges work alike for consume queues, batch queues
  *   and light queues, and for messages on the disk and in a tier.

@@ -166,7 +166,7 @@ export class ThreadedStore extends Lifecycle {
       ...start,
       listener: {
         onWritten: (offset, timestampMs, queues) => this.#onWritten(offset, timestampMs, queues),
-        onTakenBack: (offset, error) => this.#onTakenBack(offset, error),
+        onRolledBack: (offset, error) => this.#onRolledBack(offset, error),
         onSegmentWanted: (startOffset) => this.#onRolled(startOffset),
         ...urgency,
         onFirstStaged: () => this.scheduleWrite(),
@@ -574,11 +574,11 @@ export class ThreadedStore extends Lifecycle {
     }
   }
 
-  #onTakenBack(fromOffset: number, error: StoreError): void {
+  #onRolledBack(fromOffset: number, error: StoreError): void {
     const isFinal = this.log.refusal !== undefined
     this.#logger.error(`${isFinal ? `${READ_ONLY}: ` : ''}${describeError(error)}`)
-    this.streams?.noteTakenBack()
-    this.#listeners.onTakenBack(fromOffset, error)
+    this.streams?.noteRolledBack()
+    this.#listeners.onRolledBack(fromOffset, error)
     if (this.log.refusal !== undefined) this.#reportReadOnly(error)
   }
 

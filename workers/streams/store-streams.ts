@@ -163,9 +163,9 @@ export class StoreStreams extends LiveStreams {
     this.#checkpointIfDue(writtenOffset)
   }
 
-  override noteTakenBack(): void {
+  override noteRolledBack(): void {
     const { isReady } = this
-    super.noteTakenBack()
+    super.noteRolledBack()
     if (this.isReady !== isReady) this.#prepareSoon()
   }
 

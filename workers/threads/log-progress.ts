@@ -115,7 +115,7 @@ export class LogProgress implements StoreListener {
     if (this.#flushed.count > 0) this.#store.wantFlush(writtenOffset)
   }
 
-  onTakenBack(fromOffset: number, error: StoreError): void {
+  onRolledBack(fromOffset: number, error: StoreError): void {
     this.#written.rejectBeyond(fromOffset, error)
     this.#flushed.rejectBeyond(fromOffset, error)
     // The messages after `fromOffset` no longer exist, so do not wait for them.

@@ -7,7 +7,7 @@ export interface StoreListener {
   /** The log is written up to the offset, with new messages for these queues. */
   onWritten?(writtenOffset: number, queues: readonly QueueTail[]): void
   /** The write failed, and all messages at or after the offset were removed again. */
-  onTakenBack?(fromOffset: number, error: StoreError): void
+  onRolledBack?(fromOffset: number, error: StoreError): void
   /** The log is flushed up to the offset. With async flush, only after `wantFlush`. */
   onFlushed?(flushedOffset: number): void
   /**
@@ -61,8 +61,8 @@ export class StoreListeners implements Required<StoreListener> {
     for (const listener of this.#listeners) listener.onWritten?.(writtenOffset, queues)
   }
 
-  onTakenBack(fromOffset: number, error: StoreError): void {
-    for (const listener of this.#listeners) listener.onTakenBack?.(fromOffset, error)
+  onRolledBack(fromOffset: number, error: StoreError): void {
+    for (const listener of this.#listeners) listener.onRolledBack?.(fromOffset, error)
   }
 
   onFlushed(flushedOffset: number): void {

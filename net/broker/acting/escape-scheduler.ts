@@ -39,7 +39,7 @@ export class EscapeScheduler extends DeliveryScheduler {
       this.schedule(source)
     } else {
       // It tries again after a pause of its own.
-      source.onTakenBack()
+      source.onRolledBack()
     }
   }
 }

@@ -155,7 +155,7 @@ class DeliverySlot implements DeliverySource {
     this.#owner.delivered(this.message!)
   }
 
-  onTakenBack(): void {
+  onRolledBack(): void {
     this.#owner.putBack(this.message!)
   }
 }

@@ -80,8 +80,8 @@ export class UndecidedHalves implements Capability, DeliverySource {
     this.#halves.onWritten()
   }
 
-  onTakenBack(): void {
-    this.#halves.onTakenBack()
+  onRolledBack(): void {
+    this.#halves.onRolledBack()
     this.#resume(RETRY_MS)
   }
 

@@ -46,7 +46,7 @@ export interface DeliverySource {
   /** All messages that it appended are written. */
   onWritten(): void
   /** The messages that it appended since the last {@link onWritten} were taken back. */
-  onTakenBack(): void
+  onRolledBack(): void
 }
 
 export class DeliveryScheduler implements StoreListener {
@@ -128,8 +128,8 @@ export class DeliveryScheduler implements StoreListener {
     this.#touched.clear()
   }
 
-  onTakenBack(): void {
-    for (const source of this.#touched) source.onTakenBack()
+  onRolledBack(): void {
+    for (const source of this.#touched) source.onRolledBack()
     this.#touched.clear()
   }
 

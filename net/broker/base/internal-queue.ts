@@ -165,7 +165,7 @@ export class InternalQueue {
   }
 
   /** The messages that were appended since the last {@link onWritten} were taken back. */
-  onTakenBack(): void {
+  onRolledBack(): void {
     this.#nextOffset = this.#finishedOffset
   }
 

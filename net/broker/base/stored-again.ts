@@ -102,8 +102,8 @@ export function appendAgain(store: Appender, source: RecordSource, tail: QueueTa
   log.messageBytesMax = source.bodyEnd - source.bodyStart
   try {
     // A larger limit may write what is staged. If that failed, the caller has to start again.
-    const isTakenBack = log.appendedOffset !== appendedOffset
-    return isTakenBack ? AppendOutcome.DISK_FULL : appendDispatched(store, source, tail)
+    const isRolledBack = log.appendedOffset !== appendedOffset
+    return isRolledBack ? AppendOutcome.DISK_FULL : appendDispatched(store, source, tail)
   } finally {
     log.messageBytesMax = messageBytesMax
   }

@@ -124,8 +124,8 @@ export class LevelQueue implements DeliverySource {
     this.#queue.onWritten()
   }
 
-  onTakenBack(): void {
-    this.#queue.onTakenBack()
+  onRolledBack(): void {
+    this.#queue.onRolledBack()
     this.#arm(RETRY_MS)
   }
 

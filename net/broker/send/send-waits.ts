@@ -99,7 +99,7 @@ export class SendWaits implements StoreListener {
     this.#expiryTimer ??= setInterval(() => this.#expire(), EXPIRY_SWEEP_MS).unref()
   }
 
-  onTakenBack(fromOffset: number, error: StoreError): void {
+  onRolledBack(fromOffset: number, error: StoreError): void {
     const { responseCode, message } = storeFailure(error)
     this.#parts.acks.fail(fromOffset, responseCode, message)
   }

@@ -124,8 +124,8 @@ export class DueMessages implements DeliverySource {
     this.#parts.slots.onWritten()
   }
 
-  onTakenBack(): void {
-    this.#parts.slots.onTakenBack()
+  onRolledBack(): void {
+    this.#parts.slots.onRolledBack()
     this.#waitFor(RETRY_MS)
   }
 

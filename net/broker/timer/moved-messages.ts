@@ -160,7 +160,7 @@ export class MovedMessages implements DeliverySource {
     this.#noteProgress()
   }
 
-  onTakenBack(): void {
+  onRolledBack(): void {
     this.holdReason = NO_ROOM
     this.#copied = []
     this.#offset = this.#writtenOffset

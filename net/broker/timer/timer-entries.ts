@@ -157,7 +157,7 @@ export class TimerEntries implements DeliverySource {
     // It appends nothing to the commit log.
   }
 
-  onTakenBack(): void {
+  onRolledBack(): void {
     // It appends nothing to the commit log.
   }
 

@@ -204,7 +204,7 @@ export class TimerService implements Capability, StoreListener {
     ]
   }
 
-  onTakenBack(): void {
+  onRolledBack(): void {
     this.#running?.entries.forgetAnnounced()
   }
 

@@ -92,7 +92,7 @@ export class DecidedHalves implements Capability, DeliverySource {
   }
 
   onWritten = ignored
-  onTakenBack = ignored
+  onRolledBack = ignored
 
   close(): Promise<void> {
     return this.#scheduler.close()

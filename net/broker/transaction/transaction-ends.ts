@@ -92,7 +92,7 @@ class EndedHalves {
   }
 
   /** Removes those whose record the log took back. @returns their offsets */
-  takeBack(fromOffset: number): number[] {
+  rollBack(fromOffset: number): number[] {
     const { offsets, recordEnds } = this
     const isLost = (_: number, index: number) => recordEnds[index]! > fromOffset
     const lost = offsets.filter(isLost)
@@ -164,12 +164,12 @@ export class TransactionEnds implements StoreListener {
     this.waiters.wake()
   }
 
-  onTakenBack(fromOffset: number): void {
+  onRolledBack(fromOffset: number): void {
     const { table } = this.#parts
     this.progress.truncate(this.#opTail.nextQueueOffset)
     if (this.#named.offsets.length > 0) this.isBlocked = true
     this.#named.moveTo(this.#unnamed, this.#named.offsets.length)
-    const lost = this.#unnamed.takeBack(fromOffset)
+    const lost = this.#unnamed.rollBack(fromOffset)
     for (const offset of lost) this.#reopen(offset)
     table.truncate(this.#halfTail.nextQueueOffset)
     this.waiters.wake()

@@ -42,7 +42,7 @@ class CountingDisk extends MemoryDisk {
 
 class Heard implements CommitLogListener {
   written: number[] = []
-  takenBack: { from: number; error: StoreError }[] = []
+  rolledBack: { from: number; error: StoreError }[] = []
   wanted: number[] = []
   turns = 0
 
@@ -50,8 +50,8 @@ class Heard implements CommitLogListener {
     this.written.push(offset)
   }
 
-  onTakenBack(from: number, error: StoreError): void {
-    this.takenBack.push({ from, error })
+  onRolledBack(from: number, error: StoreError): void {
+    this.rolledBack.push({ from, error })
   }
 
   onSegmentWanted(startOffset: number): void {
@@ -172,8 +172,8 @@ describe('a failed write', () => {
     expect(log.commitStaged()).toBe(false)
     expect([tail.nextQueueOffset, other.nextQueueOffset]).toEqual([1, 7])
     expect(log.appendedOffset).toBe(before)
-    expect(heard.takenBack.map(({ from }) => from)).toEqual([before])
-    expect(heard.takenBack[0]?.error.code).toBe('STORE_IO_FAILED')
+    expect(heard.rolledBack.map(({ from }) => from)).toEqual([before])
+    expect(heard.rolledBack[0]?.error.code).toBe('STORE_IO_FAILED')
   })
 
   it("makes the log read-only, because the file's content is unknown", () => {

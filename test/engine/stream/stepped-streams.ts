@@ -31,7 +31,7 @@ export class SteppedStreams {
     this.#files = streamFiles
     this.stepped = new SteppedStore(files, ROOT, sizes, {
       onWritten: (offset) => this.streams.noteWritten(offset),
-      onTakenBack: () => this.streams.noteTakenBack(),
+      onRolledBack: () => this.streams.noteRolledBack(),
     })
     const { log, layout } = this.stepped.store
     const place = {

@@ -80,7 +80,7 @@ function numbers(from: number, to: number): number[] {
 
 const quiet: StoreListener = {
   onWritten: () => undefined,
-  onTakenBack: () => undefined,
+  onRolledBack: () => undefined,
   onFlushed: () => undefined,
   onReput: () => undefined,
   onReady: () => undefined,

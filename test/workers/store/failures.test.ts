@@ -37,7 +37,7 @@ function message(text: string): RecordSource {
 function hear(events: string[]): StoreListener {
   return {
     onWritten: () => events.push('written'),
-    onTakenBack: (from, error) => events.push(`taken back from ${from}: ${error.code}`),
+    onRolledBack: (from, error) => events.push(`taken back from ${from}: ${error.code}`),
     onFlushed: () => events.push('flushed'),
     onReput: () => events.push('reput'),
     onReady: () => undefined,

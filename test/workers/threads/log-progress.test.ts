@@ -42,9 +42,9 @@ class FakeStore {
     this.progress.onWritten(this.log.writtenOffset)
   }
 
-  takeBack(): void {
+  rollBack(): void {
     this.log.appendedOffset = this.log.writtenOffset
-    this.progress.onTakenBack(this.log.writtenOffset, FAILURE)
+    this.progress.onRolledBack(this.log.writtenOffset, FAILURE)
   }
 
   /** The flush thread reports only requested flushes. */
@@ -87,7 +87,7 @@ describe('whenWritten', () => {
     expect(await stateOf(first)).toBe('reached')
     store.append(20)
     const second = store.progress.whenWritten(20)
-    store.takeBack()
+    store.rollBack()
     expect(await stateOf(second)).toBe('STORE_IO_FAILED')
     expect(await stateOf(store.progress.whenWritten(10))).toBe('reached')
   })
@@ -146,7 +146,7 @@ describe('whenBuilt', () => {
     const store = new FakeStore()
     store.append(10)
     const built = store.progress.whenBuilt(10)
-    store.takeBack()
+    store.rollBack()
     expect(await stateOf(built)).toBe('reached')
   })
 })
@@ -175,7 +175,7 @@ it('leaves no promise pending, whatever happens until the threads end (seeded)',
       () => {
         // The messages do not exist any more, so no promise waits for them.
         for (const one of built) one.offset = Math.min(one.offset, log.writtenOffset)
-        store.takeBack()
+        store.rollBack()
       },
       () => store.flush(),
       () => {

@@ -35,7 +35,7 @@ export class InterleavedLog {
   heard:
     | {
         onWritten(offset: number, ms: number, queues: readonly QueueTail[]): void
-        onTakenBack(from: number): void
+        onRolledBack(from: number): void
       }
     | undefined
   reputOffset = 0
@@ -44,7 +44,7 @@ export class InterleavedLog {
     const options = { segmentBytes: 64 * MIB, consumeQueueFileBytes: 2000 }
     this.stepped = new SteppedStore(this.disk, '/store', options, {
       onWritten: (...values) => this.heard?.onWritten(...values),
-      onTakenBack: (from) => this.heard?.onTakenBack(from),
+      onRolledBack: (from) => this.heard?.onRolledBack(from),
       onFirstStaged: () => undefined,
       reputOffset: () => this.reputOffset,
     })
@@ -116,8 +116,8 @@ export class InterleavedStore {
     this.#words.between = () => this.#letThreadRun(this.#random.below(4))
     shared.heard = {
       onWritten: (...values) => this.#onWritten(...values),
-      onTakenBack: (from) => {
-        this.#listeners.onTakenBack(from, new StoreError('STORE_DISK_FULL', 'no room'))
+      onRolledBack: (from) => {
+        this.#listeners.onRolledBack(from, new StoreError('STORE_DISK_FULL', 'no room'))
       },
     }
   }

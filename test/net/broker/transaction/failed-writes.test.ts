@@ -54,8 +54,8 @@ function open() {
       onWritten: (offset, _timestampMs, queues) => {
         for (const listener of listeners) listener.onWritten?.(offset, queues)
       },
-      onTakenBack: (fromOffset, error) => {
-        for (const listener of listeners) listener.onTakenBack?.(fromOffset, error)
+      onRolledBack: (fromOffset, error) => {
+        for (const listener of listeners) listener.onRolledBack?.(fromOffset, error)
       },
     },
   )
