@@ -40,8 +40,6 @@ const PACKAGES = {
     'qemu-user',
     'libstdc++6-arm64-cross',
     'libatomic1-arm64-cross',
-    'wine',
-    'wine64',
   ],
   reference: [
     'etcd-server',

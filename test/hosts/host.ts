@@ -26,7 +26,7 @@ export class Run implements AsyncDisposable {
   readonly #closed: Promise<unknown>
   #hasEnded = false
 
-  /** All standard streams are files, because Node cannot use a pipe under Wine. */
+  /** All standard streams are one file, from which the reports are read. */
   constructor([command, ...words]: readonly string[], folder: string, env: NodeJS.ProcessEnv = {}) {
     this.#log = join(folder, 'output')
     const output = openSync(this.#log, 'w')

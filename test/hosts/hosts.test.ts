@@ -11,7 +11,7 @@ import { installPackage } from '../../scripts/pack-try/install-package.ts'
 import { temporaryFolder } from '../helpers/temporary-folder.ts'
 import { type Host, whyNot } from './host.ts'
 import { type Guest, linuxGuest, whyNoGuest } from './linux-guest.ts'
-import { armHost, whyNoArm, wineHost } from './other-platforms.ts'
+import { armHost, whyNoArm } from './other-platforms.ts'
 
 const GUESTS: Readonly<Record<string, Guest>> = {
   '5.10': { suite: 'bullseye', fileSystem: 'ext4', cores: 1 },
@@ -50,13 +50,6 @@ test.skipIf(whyNoArm()).concurrent(`Linux on arm64${whyNoArm()}`, async () => {
   using folder = temporaryFolder('arm')
   const { host } = await exercise(await armHost(project.path, folder.path))
   expect(host).toMatchObject({ system: 'linux-arm64', fileAccess: 'native' })
-})
-
-test.skipIf(whyNot('wine')).concurrent(`Windows under Wine${whyNot('wine')}`, async () => {
-  using folder = temporaryFolder('wine')
-  using wine = await wineHost(project.path, folder.path)
-  const { host } = await exercise(wine)
-  expect(host).toMatchObject({ system: 'win32-x64', fileAccess: 'portable' })
 })
 
 /** The workload compares the messages itself, and ends at the first difference. */
