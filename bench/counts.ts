@@ -1,7 +1,7 @@
 /**
  * Counts what sends, pulls and acks cost a broker: system calls, context switches, page faults and
- * bytes (`npm run bench:counts`). Unlike times, these are the same on every machine. Ends with exit
- * code 1 when a cost has grown since the baseline in bench/results/counts.json.
+ * bytes (`npm run bench -- counts`). Unlike times, these are the same on every machine. Ends with
+ * exit code 1 when a cost has grown since the baseline in bench/results/counts.json.
  */
 import process from 'node:process'
 import { parseArgs } from 'node:util'
@@ -13,7 +13,7 @@ import { countRows } from './counts/count-row.ts'
 import { numberOf } from './versus/command-line.ts'
 import { rowsNamed } from './versus/rows.ts'
 
-const HELP = `npm run bench:counts -- [OPTIONS]
+const HELP = `npm run bench -- counts [OPTIONS]
 
   --rows A,B    only these rows, by id or start of the id: send, pull-256
   --bursts N    number of bursts of each row (24)

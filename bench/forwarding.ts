@@ -1,6 +1,6 @@
 /**
- * `npm run bench:forwarding`: the CPU time of gRPC calls that come straight to their broker, and of
- * the same calls through a broker that lacks their topic.
+ * `npm run bench -- forwarding`: the CPU time of gRPC calls that come straight to their broker,
+ * and of the same calls through a broker that lacks their topic.
  */
 import { execFileSync } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'

@@ -1,5 +1,5 @@
 /**
- * `npm run bench:library`: the log library beside lmdb, better-sqlite3 and a write stream,
+ * `npm run bench -- library`: the log library beside lmdb, better-sqlite3 and a write stream,
  * interleaved, each in a process of its own. bench/README.md has the flags.
  */
 import { execFile, execFileSync } from 'node:child_process'

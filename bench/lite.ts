@@ -1,4 +1,4 @@
-/** `npm run bench:lite`: the cost of lite topics, see bench/README.md. */
+/** `npm run bench -- lite`: the cost of lite topics, see bench/README.md. */
 import { execFileSync } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'

@@ -41,22 +41,22 @@ The loads and their flags are those of "agena bench". The broker is a new one, i
 temporary folder.`
 const EXAMPLES = `
 Examples:
-  npm run bench:profile -- send --size 1KiB
-  npm run bench:profile -- batch                         send --batch 32
-  npm run bench:profile -- pull --size 1KiB
-  npm run bench:profile -- send --set flushDiskType=ASYNC_FLUSH --profiler v8
+  npm run bench -- profile send --size 1KiB
+  npm run bench -- profile batch                         send --batch 32
+  npm run bench -- profile pull --size 1KiB
+  npm run bench -- profile send --set flushDiskType=ASYNC_FLUSH --profiler v8
 `
 const NO_SINGLE_LOADS = ['run', 'compare']
 const STORED_COUNT = 400_000
 /** The profile passes those of its own broker. */
 const TARGET_OPTIONS = ['namesrv', 'broker', 'pid']
 
-/** Parses the words of `npm run bench:profile`, and runs the load that they name. */
+/** Parses the words of `npm run bench -- profile`, and runs the load that they name. */
 export async function runProfileCommand(
   words: readonly string[],
   run: (request: ProfileRequest) => Promise<void>,
 ): Promise<void> {
-  const command = new Command('npm run bench:profile --')
+  const command = new Command('npm run bench -- profile')
     .description(DESCRIPTION)
     .addHelpText('after', EXAMPLES)
   const [name = '--help', ...flags] = words

@@ -1,5 +1,5 @@
 /**
- * Profiles a broker under load: `npm run bench:profile -- send`. Linux's `perf` also sees native
+ * Profiles a broker under load: `npm run bench -- profile send`. Linux's `perf` also sees native
  * code and the kernel. Node's own profiler works everywhere, and Chrome's DevTools draw its files.
  */
 import { spawn, spawnSync } from 'node:child_process'

@@ -1,4 +1,4 @@
-/** `npm run bench:tier`: what uploads cost a broker, and how fast it replays from a bucket. */
+/** `npm run bench -- tier`: what uploads cost a broker, and how fast it replays from a bucket. */
 import { execFileSync } from 'node:child_process'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'

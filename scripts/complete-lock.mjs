@@ -1,4 +1,4 @@
-// Adds to package-lock.json the platform packages that npm left out: `npm run lock`.
+// Adds to package-lock.json the platform packages that npm left out: `npm run format`.
 //
 // npm leaves out an optional package for another platform when the registry does not answer for it.
 // `npm ci` then works on this machine and fails on every other one ("Missing: … from lock file").
@@ -22,7 +22,7 @@ const missing = missingPackages(lock.packages)
 
 if (process.argv[2] === '--check') {
   for (const [place, entry] of missing) process.stdout.write(`missing: ${place} ${entry.version}\n`)
-  if (missing.length > 0) process.stdout.write('run: npm run lock\n')
+  if (missing.length > 0) process.stdout.write('run: npm run format\n')
   process.exitCode = missing.length > 0 ? 1 : 0
 } else if (missing.length > 0) {
   const entries = [...Object.entries(lock.packages), ...missing]

@@ -1,7 +1,7 @@
 /**
  * Searches for faults that the fixed tests of `.ci/run` miss, within a time budget.
  *
- *     npm run test:explore -- [--minutes 30] [PART…]
+ *     npm run suite -- explore [--minutes 30] [PART…]
  *
  * A PART selects a kind of trial (`seeds`, `mutants`, `long`), or files and mutants by their names.
  */
@@ -26,7 +26,7 @@ function readArguments() {
     }
     return { minutes, kinds: chooseTrials(positionals) }
   } catch (error) {
-    console.error(`${describeError(error)}\nusage: npm run test:explore -- [--minutes N] [PART...]`)
+    console.error(`${describeError(error)}\nusage: npm run suite -- explore [--minutes N] [PART...]`)
     return process.exit(2)
   }
 }

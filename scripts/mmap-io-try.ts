@@ -1,5 +1,5 @@
 /**
- * Runs the tests of mapped regions with the optional package mmap-io: `npm run test:mmap-io`.
+ * Runs the tests of mapped regions with the optional package mmap-io: `npm run suite -- mmap-io`.
  *
  * The package is compiled when it is installed, so it is no dependency: `npm ci` would need a
  * compiler. This program installs it in a temporary folder and names that in NODE_PATH.

@@ -1,10 +1,10 @@
 /**
  * Plants each mutant in a copy of this checkout, and expects its test to fail there.
  *
- *     npm run test:mutants                             all mutants
- *     npm run test:mutants -- PART…                    those with one of these parts in their name
- *     npm run test:mutants -- PART --test 'test timer' with another test than their own
- *     npm run test:mutants -- --check                  only whether the edits still fit the code
+ *     npm run suite -- mutants                             all mutants
+ *     npm run suite -- mutants PART…                    those with one of these parts in their name
+ *     npm run suite -- mutants PART --test 'test timer' with another test than their own
+ *     npm run suite -- mutants --check                  only whether the edits still fit the code
  *
  * The tests run with `AGENA_MUTANT=NAME`, so that they do not search for a shorter failure.
  */

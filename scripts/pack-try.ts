@@ -1,5 +1,5 @@
 /**
- * Tests the package as a user gets it. `npm run check:pack` packs it, installs the tarball with
+ * Tests the package as a user gets it. `npm run suite -- pack` packs it, installs the tarball with
  * production dependencies in an empty folder, and runs, type-checks and imports it there.
  * Prints one line for each check, then `pack: N passed, N failed`. Arguments select the checks
  * whose names contain one of them. `--usual` leaves out the rare uses, which take longest.

@@ -25,13 +25,13 @@ jobs:
   seeds:
     uses: ./.github/workflows/linux.yml
     with:
-      command: .ci/run && npm run test:explore -- --minutes 90 seeds
+      command: .ci/run && npm run suite -- explore --minutes 90 seeds
       minutes: 150
 
   mutants:
     uses: ./.github/workflows/linux.yml
     with:
-      command: .ci/run && npm run test:mutants
+      command: .ci/run && npm run suite -- mutants
       minutes: 150
 
   # Any advisory fails for the dependencies that users install, and a severe one for the others.

@@ -1,4 +1,4 @@
-/** The results of `npm run bench:forwarding`, and their table. */
+/** The results of `npm run bench -- forwarding`, and their table. */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { medianOf, type Spread } from '../../net/cli/bench/statistics.ts'

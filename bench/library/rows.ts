@@ -1,4 +1,4 @@
-/** The rows of `npm run bench:library`, and their tables. */
+/** The rows of `npm run bench -- library`, and their tables. */
 import { medianOf } from '../../net/cli/bench/statistics.ts'
 import { markdownTable } from '../../scripts/markdown-table.ts'
 import { rateText, timeText, twoDigits } from '../page-figures.ts'

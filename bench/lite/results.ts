@@ -1,4 +1,4 @@
-/** The results of `npm run bench:lite`, and their table. */
+/** The results of `npm run bench -- lite`, and their table. */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { assert } from '../../engine/base/assert.ts'

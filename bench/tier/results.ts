@@ -1,4 +1,4 @@
-/** The results of `npm run bench:tier`, and their table. */
+/** The results of `npm run bench -- tier`, and their table. */
 import { medianOf, type Spread, spreadOf } from '../../net/cli/bench/statistics.ts'
 import { markdownTable } from '../../scripts/markdown-table.ts'
 import { timeText, twoDigits } from '../page-figures.ts'

@@ -37,7 +37,7 @@ export function chooseTrials(parts: readonly string[]): Iterator<string>[] {
   )
   const kinds = [
     withNewSeeds(choose('seeds', seeded)),
-    choose('mutants', mutants).map((name) => `npm run test:mutants -- ${name}`),
+    choose('mutants', mutants).map((name) => `npm run suite -- mutants ${name}`),
     choose('long', files.filter(isLong)).map((path) => `${commandOf(path)} --long`),
   ]
   if (unused.size > 0) throw new Error(`no trial matches ${[...unused].join(', ')}`)
@@ -52,7 +52,8 @@ function* withNewSeeds(files: readonly string[]): Generator<string> {
 
 function commandOf(path: string): string {
   const [suite] = /(?<=^test\/)(crash|interop|portable)(?=\/)|(?<=\.)slow(?=\.)/.exec(path) ?? []
-  return `npm ${suite ? `run test:${suite}` : 'test'} -- ${path.replace(/^test\/|\.ts$/g, '')}`
+  const script = suite === 'portable' ? 'suite -- portable' : `test:${suite} --`
+  return `npm ${suite ? `run ${script}` : 'test --'} ${path.replace(/^test\/|\.ts$/g, '')}`
 }
 
 /** Whether a test, or a file in `test/` that it imports, follows `AGENA_ROTATION`. */

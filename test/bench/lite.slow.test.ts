@@ -1,4 +1,4 @@
-/** Runs the quick form of `npm run bench:lite`, whose loads check their deliveries. */
+/** Runs the quick form of `npm run bench -- lite`, whose loads check their deliveries. */
 import { execFile } from 'node:child_process'
 import { join } from 'node:path'
 import { promisify } from 'node:util'

@@ -1,4 +1,4 @@
-/** Profiles a broker for a moment, as `npm run bench:profile` does, with the profiler of V8. */
+/** Profiles a broker for a moment, as `npm run bench -- profile` does, with the profiler of V8. */
 import { execFile } from 'node:child_process'
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'

@@ -27,12 +27,12 @@ export class Run implements AsyncDisposable {
   #hasEnded = false
 
   /** All standard streams are one file, from which the reports are read. */
-  constructor([command, ...words]: readonly string[], folder: string, env: NodeJS.ProcessEnv = {}) {
+  constructor([command, ...words]: readonly string[], folder: string) {
     this.#log = join(folder, 'output')
     const output = openSync(this.#log, 'w')
     const input = openSync(this.#log, 'r')
     const stdio = [input, output, output]
-    this.#process = spawn(command!, words, { cwd: folder, env: { ...process.env, ...env }, stdio })
+    this.#process = spawn(command!, words, { cwd: folder, stdio })
     for (const fd of [input, output]) closeSync(fd)
     this.#process.on('error', (error) => appendFileSync(this.#log, `${error.message}\n`))
     this.#closed = new Promise((resolve) => this.#process.on('close', resolve)).then(() => {

@@ -33,7 +33,7 @@ import { BROKER_HOSTS, dnsName, HOSTS, OWN_HOST } from './deployment.ts'
 import { EVENTS, LOADS } from './events.ts'
 import type { RunRequest } from './run-main.ts'
 
-const USAGE = `usage: npm run test:reference -- [OPTION...]
+const USAGE = `usage: npm run suite -- reference [OPTION...]
 
   --release COMMIT  also runs that release, and adds the rollback and the upgrade
   --build COMMIT    runs that commit instead of this checkout; both also take a built folder

@@ -27,7 +27,7 @@ const AS_NEWCOMER = '#!/bin/sh\nPLACE=@newcomer "$@"'
 const NPM = `
 const { writeFileSync } = require('node:fs')
 const words = process.argv.slice(2)
-const script = words.find((word) => !word.startsWith('-') && word !== 'run')
+const script = words.find((word) => !word.startsWith('-') && !['run', 'suite'].includes(word))
 const file = words.filter((word) => word.endsWith('.test.js') && !word.startsWith('-'))
 const usual = words.filter((word) => word === '--usual')
 const acts = JSON.parse(process.env.ACTS)
@@ -174,8 +174,8 @@ test('repeats only the failed files and suites, until they pass', () => {
   const acts = {
     'test:slow': { report: report([3, 0, 0], [4, 2, 0]), exitCode: 1 },
     'test:slow dist/test/1.test.js': { report: report([6, 0, 0]) },
-    'check:pack --usual': { exitCode: 1 },
-    'check:pack': { exitCode: 1 },
+    'pack --usual': { exitCode: 1 },
+    'pack': { exitCode: 1 },
   }
   runLanes(acts, 'tests', 'slow', 'pack')
   expect(runLanes(acts, '--failed').lines.at(-1)).toBe('6 passed, 1 failed, 0 skipped')
@@ -222,7 +222,7 @@ test('the image and .nvmrc have the version of Node that the package requires', 
 
 test('says why the reference deployment cannot run', () => {
   const { code, lines } = runLanes(
-    { 'test:reference': { print: 'no etcd', exitCode: 1 } },
+    { 'reference': { print: 'no etcd', exitCode: 1 } },
     'reference',
   )
   expect([code, lines[0]]).toEqual([1, 'reference: CANNOT RUN, no etcd'])

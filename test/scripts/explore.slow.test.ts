@@ -21,7 +21,7 @@ test.each([
   ['bytes-map', /^AGENA_ROTATION=\d+ npm test -- engine\/base\/bytes-map.test$/],
   ['stream-model', /^AGENA_ROTATION=\d+ npm run test:slow -- /],
   ['crash/corruption', /^AGENA_ROTATION=\d+ npm run test:crash -- /],
-  ['mutants', /^npm run test:mutants -- [\w-]+$/],
+  ['mutants', /^npm run suite -- mutants [\w-]+$/],
   ['long', /^npm run test:interop -- \S+\.long\.test --long$/],
 ])('selects the trials of %s', (part, command) => {
   const first = chooseTrials([part]).flatMap((trials) => trials.next().value ?? [])

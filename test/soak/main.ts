@@ -1,5 +1,5 @@
 /**
- * Runs the soak test, by default for ten minutes: `npm run test:soak -- [MINUTES [SENDS_PER_S]]`.
+ * Runs the soak test, by default for ten minutes: `npm run suite -- soak [MINUTES [SENDS_PER_S]]`.
  * Prints the numbers of messages and the figures of both processes. Ends with exit code 1 when a
  * message is missing, or when a figure grows or is too high. `AGENA_SEED` repeats the random
  * choices of a run.

@@ -24,7 +24,7 @@ test.skipIf(!canAttach())(
     const rows = countRows.filter(({ id }) => ROWS.includes(id))
     const { changes, costs, grown } = await checkCosts(rows, BURSTS, readCostBaseline())
     expect(changes.length).toBeGreaterThanOrEqual(3 * ROWS.length)
-    const advice = 'if it has to cost more, run: npm run bench:counts -- --keep && npm run format'
+    const advice = 'if it has to cost more, run: npm run bench -- counts --keep && npm run format'
     expect(grown.map(formatCostChange), `${formatCosts(costs)}\n${advice}`).toEqual([])
   },
 )

@@ -1,7 +1,7 @@
 /**
  * All providers of mappings give the same guarantees: a mapping shows writes to its file, a view
  * stays valid while it is retained, and released memory never shows another file. mmap-io takes
- * part if it is installed (`npm run test:mmap-io`).
+ * part if it is installed (`npm run suite -- mmap-io`).
  */
 
 import { readFileSync } from 'node:fs'

@@ -80,7 +80,7 @@ const ROWS: { readonly [Name in keyof StoreOptions]: readonly Change[] } = {
   whenFull: [{ options: { logBytesMax: 1_000_000, whenFull: 'drop-oldest' } }],
   // The other mode would apply to the whole process: see portable-store.slow.test.ts.
   fileAccess: [{ options: { fileAccess: 'auto' } }],
-  // `npm run test:mmap-io` has the other value, which needs a package.
+  // `npm run suite -- mmap-io` has the other value, which needs a package.
   mapping: [{ options: { mapping: 'shared' } }],
   onCorruption: [{ options: { onCorruption: 'cut' } }],
   tier: [withTier({})],

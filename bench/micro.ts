@@ -1,5 +1,6 @@
 /**
- * Times the functions that every message goes through: `npm run bench -- [WORD… --time MS --json]`.
+ * Times the functions that every message goes through:
+ * `npm run bench -- micro [WORD… --time MS --json]`.
  * With words, it runs only the suites whose names contain one of them.
  */
 import process from 'node:process'
