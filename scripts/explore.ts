@@ -26,7 +26,9 @@ function readArguments() {
     }
     return { minutes, kinds: chooseTrials(positionals) }
   } catch (error) {
-    console.error(`${describeError(error)}\nusage: npm run suite -- explore [--minutes N] [PART...]`)
+    console.error(
+      `${describeError(error)}\nusage: npm run suite -- explore [--minutes N] [PART...]`,
+    )
     return process.exit(2)
   }
 }

@@ -32,9 +32,17 @@ const COMMANDS = {
     reference: ['dist/test/reference/main.js'],
   },
   bench: Object.fromEntries(
-    ['micro', 'counts', 'versus', 'regress', 'library', 'tier', 'forwarding', 'lite', 'profile'].map(
-      (name) => [name, [`dist/bench/${name}.js`]],
-    ),
+    [
+      'micro',
+      'counts',
+      'versus',
+      'regress',
+      'library',
+      'tier',
+      'forwarding',
+      'lite',
+      'profile',
+    ].map((name) => [name, [`dist/bench/${name}.js`]]),
   ),
 }
 

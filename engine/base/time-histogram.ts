@@ -19,7 +19,6 @@ export class TimeHistogram {
     this.#sumSeconds = new Float64Array(memory, start + this.#counts.byteLength, 1)
   }
 
-  /** @internal */
   get count(): number {
     return this.#counts.reduce((sum, count) => sum + count)
   }

@@ -15,7 +15,7 @@ interface OpenFile {
  * one budget, and so do those that write.
  */
 export class DescriptorCache {
-  /** @internal Whether it has ever closed a file to make room for another. */
+  /** Whether it has ever closed a file to make room for another. */
   hasOverflowed = false
   readonly #files: FileSystem
   readonly #intent: OpenIntent
@@ -59,7 +59,7 @@ export class DescriptorCache {
     return fd
   }
 
-  /** @internal The descriptor of a file, if it is open. This does not count as a use. */
+  /** The descriptor of a file, if it is open. This does not count as a use. */
   peek(path: string): number | undefined {
     return this.#byPath.get(path)?.item.fd
   }

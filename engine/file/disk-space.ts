@@ -5,7 +5,7 @@ export interface DiskSpace {
   readonly freeBytes: number
   /** Free bytes that this process may use. */
   readonly availableBytes: number
-  /** @internal `type` is the `f_type` of Linux. @default overwrites whole pages in place */
+  /** `type` is the `f_type` of Linux. @default overwrites whole pages in place */
   readonly format?: {
     readonly type: number
     readonly blockBytes: number

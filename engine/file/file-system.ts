@@ -53,10 +53,10 @@ export interface FileSystem {
   setLength(fd: number, lengthBytes: number): void
   /** Makes a file's data durable (fdatasync). */
   sync(fd: number): void
-  /** @internal Begins to write a file to the disk, so that its {@link sync} has less to do. */
+  /** Begins to write a file to the disk, so that its {@link sync} has less to do. */
   startSync?(fd: number): void
   /**
-   * @internal Throws as {@link sync} would for a write-back that has failed already, but does not
+   * Throws as {@link sync} would for a write-back that has failed already, but does not
    * wait for the disk.
    */
   assertWritten?(fd: number): void

@@ -57,12 +57,12 @@ export interface CommitLogConfig {
   readonly messageBytesMax: number
   /** @default the system's */
   readonly clock?: Clock | undefined
-  /** @internal Room in {@link CommitLog.memory} for the code that appends. @default a broker's */
+  /** Room in {@link CommitLog.memory} for the code that appends. @default a broker's */
   readonly appenderBytes?: number | undefined
 }
 
 export class CommitLog {
-  /** @internal Sees the bytes of each write that has succeeded, which are valid during the call. */
+  /** Sees the bytes of each write that has succeeded, which are valid during the call. */
   writeObserver: ((physicalOffset: number, bytes: Buffer, lengthBytes: number) => void) | undefined
   readonly segments: LogSegments
   /** The source of store timestamps. Whatever compares with them uses it too. */
@@ -142,7 +142,7 @@ export class CommitLog {
   }
 
   /**
-   * @internal Reads the clock again within a write. A server calls it for each request, which may
+   * Reads the clock again within a write. A server calls it for each request, which may
    * have been sent after the write began: a delay from the older time would end early.
    */
   renewTimestamp(): void {
@@ -247,7 +247,7 @@ export class CommitLog {
     return this.despiteShortage(() => this.append(source, tail))
   }
 
-  /** @internal Like {@link appendDespiteShortage}, for any kind of append. */
+  /** Like {@link appendDespiteShortage}, for any kind of append. */
   despiteShortage(append: () => AppendOutcome): AppendOutcome {
     this.#isUrgent = true
     try {
@@ -259,12 +259,12 @@ export class CommitLog {
     }
   }
 
-  /** @internal The records that are written next, or were just written. */
+  /** The records that are written next, or were just written. */
   get stagingBuffer(): Buffer {
     return this.#staging
   }
 
-  /** @internal Continues at an earlier offset, after the files were cut. */
+  /** Continues at an earlier offset, after the files were cut. */
   rewind(segment: LogSegment, endOffset: number): void {
     this.#segment = segment
     this.#stagedStart = endOffset

@@ -76,7 +76,7 @@ export class LogFlusher {
   }
 
   /**
-   * @internal Has the pages after the end of the log allocated, within its segment.
+   * Has the pages after the end of the log allocated, within its segment.
    * @param allocate returns false for a file in which that is not possible
    */
   prepareStep(

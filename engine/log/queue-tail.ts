@@ -26,7 +26,7 @@ export class QueueTail {
   /** The newest records; undefined until a consumer follows the queue. */
   recent: RecentRecords | undefined
 
-  /** @internal Set while its topic is retired, see {@link QueueTails.retire}. */
+  /** Set while its topic is retired, see {@link QueueTails.retire}. */
   onUse: (() => void) | undefined
 
   constructor(topic: string, queueId: number, nextQueueOffset: number) {
@@ -122,7 +122,7 @@ export class QueueTails {
     return [...this.#tails.values(), ...retired].flatMap(tailsOf)
   }
 
-  /** @internal The ids of a topic's known queues that have had messages, from `firstId` on. */
+  /** The ids of a topic's known queues that have had messages, from `firstId` on. */
   usedIds(topic: string, firstId: number): number[] {
     const queues = this.#tails.get(topic) ?? []
     if (queues.length <= firstId) return []
@@ -137,7 +137,7 @@ export class QueueTails {
   }
 
   /**
-   * @internal Lets go of the empty tails of a deleted topic. A producer may still hold one, so they
+   * Lets go of the empty tails of a deleted topic. A producer may still hold one, so they
    * remain the topic's tails until they are collected, and the next message takes them back.
    */
   retire(topic: string): void {
@@ -165,7 +165,7 @@ function tailsOf(queues: Queues): QueueTail[] {
   return Object.values(queues) as QueueTail[]
 }
 
-/** @internal The number of messages that the last write has added to these queues. */
+/** The number of messages that the last write has added to these queues. */
 export function messageCountOf(written: readonly QueueTail[]): number {
   let count = 0
   // A half message takes no offset, and a copied record can set a queue back.

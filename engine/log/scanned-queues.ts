@@ -10,7 +10,7 @@ import type { LogScanner } from './log-scanner.ts'
 export interface ScannedQueue {
   readonly topic: string
   readonly queueId: number
-  /** @internal Queue offset of the first message that the scan met. */
+  /** Queue offset of the first message that the scan met. */
   readonly firstQueueOffset?: number
   /** Queue offset of the next message. */
   nextQueueOffset: number

@@ -18,7 +18,7 @@ export class BatchQueue {
   readonly topicBytes: Buffer
   readonly queueId: number
   readonly location: ConsumeQueueLocation
-  /** @internal Its complete units; ask before they are read. Undefined outside of an open store. */
+  /** Its complete units; ask before they are read. Undefined outside of an open store. */
   builtCount: () => number | undefined = () => undefined
   /** Position of the last read. A reader that continues there need not search the whole queue. */
   lastRead: BatchPlace = { unitIndex: 0, queueOffset: Number.POSITIVE_INFINITY }
@@ -57,7 +57,7 @@ export class BatchQueue {
     return this.#oldestIn(this.#files, logStartOffset)
   }
 
-  /** @internal {@link minQueueOffset}, through another view of the same files. */
+  /** {@link minQueueOffset}, through another view of the same files. */
   minOffsetIn(files: FileSystem, logStartOffset: number): number {
     return this.#oldestIn(files, logStartOffset).queueOffset
   }
@@ -112,12 +112,12 @@ export class BatchQueue {
     return this.searchIn(this.#files, physicalOffset)
   }
 
-  /** @internal Whether {@link minQueueOffset} needs no search. */
+  /** Whether {@link minQueueOffset} needs no search. */
   knowsMinOffset(logStartOffset: number): boolean {
     return this.#oldestLogStart === logStartOffset || this.builtCount() === 0
   }
 
-  /** @internal {@link findByPhysicalOffset}, through another view of the same files. */
+  /** {@link findByPhysicalOffset}, through another view of the same files. */
   searchIn(files: FileSystem, physicalOffset: number): number | undefined {
     return this.#findFrom(files, physicalOffset)?.queueOffset
   }

@@ -24,7 +24,7 @@ export class ConsumeQueue {
   readonly topicBytes: Buffer
   readonly queueId: number
   readonly location: ConsumeQueueLocation
-  /** @internal Its complete units; ask before they are read. Undefined outside of an open store. */
+  /** Its complete units; ask before they are read. Undefined outside of an open store. */
   builtCount: () => number | undefined = () => undefined
   readonly #files: FileSystem
   readonly #descriptors: DescriptorCache
@@ -116,7 +116,7 @@ export class ConsumeQueue {
     return this.minOffsetIn(this.#files, logStartOffset)
   }
 
-  /** @internal {@link minQueueOffset}, through another view of the same files. */
+  /** {@link minQueueOffset}, through another view of the same files. */
   minOffsetIn(files: FileSystem, logStartOffset: number): number {
     if (this.#minLogStartOffset !== logStartOffset) {
       const found = this.searchIn(files, logStartOffset)
@@ -127,7 +127,7 @@ export class ConsumeQueue {
     return this.#minQueueOffset
   }
 
-  /** @internal Whether {@link minQueueOffset} needs no search. */
+  /** Whether {@link minQueueOffset} needs no search. */
   knowsMinOffset(logStartOffset: number): boolean {
     return this.#minLogStartOffset === logStartOffset || this.builtCount() === 0
   }
@@ -146,7 +146,7 @@ export class ConsumeQueue {
     return this.searchIn(this.#files, physicalOffset)
   }
 
-  /** @internal {@link findByPhysicalOffset}, through another view of the same files. */
+  /** {@link findByPhysicalOffset}, through another view of the same files. */
   searchIn(files: FileSystem, physicalOffset: number): number | undefined {
     const unitEnd = this.builtCount()
     if (unitEnd === 0) return undefined

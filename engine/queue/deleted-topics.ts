@@ -88,7 +88,7 @@ export class DeletedTopics {
   }
 
   /**
-   * @internal Drops and returns the deletions before the start of the log, unless the store has
+   * Drops and returns the deletions before the start of the log, unless the store has
    * named streams or a tier: what those keep outlives the local log, and may be older than a
    * deletion. It writes nothing, because the disk may be full.
    */

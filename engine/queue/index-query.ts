@@ -35,7 +35,7 @@ export interface IndexQuery {
   readonly beginTimestampMs: number
   readonly endTimestampMs: number
   readonly countMax: number
-  /** @internal Messages at this physical offset or later are left out. @default none */
+  /** Messages at this physical offset or later are left out. @default none */
   readonly beforeOffset?: number | undefined
 }
 

@@ -5,7 +5,7 @@ import { performance } from '../base/real-timers.ts'
 
 /** Logs failed reads, at most one a minute for each error code. */
 export class ReadFailures {
-  /** @internal When a read last ended at a corrupt record, by the monotonic clock. */
+  /** When a read last ended at a corrupt record, by the monotonic clock. */
   corruptAtMs = Number.NEGATIVE_INFINITY
   readonly #log: LimitedLogger
 

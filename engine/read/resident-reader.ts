@@ -66,7 +66,7 @@ interface Units {
   at?: HistoryUnits['at']
 }
 
-/** @internal A queue whose owner has found the units of a read. Its records are of other queues. */
+/** A queue whose owner has found the units of a read. Its records are of other queues. */
 export interface ListedQueue {
   readonly name: string
   readonly minOffset: number
@@ -173,7 +173,7 @@ export class ResidentReader {
     if (this.#load !== undefined) this.#readAhead(this.#load, queue, request)
   }
 
-  /** @internal Like {@link queue}, for a queue without files of its own. Nothing is read ahead. */
+  /** Like {@link queue}, for a queue without files of its own. Nothing is read ahead. */
   listed(queue: ListedQueue, request: GetRequest, result: QueueRecords, missing: Missing): void {
     const { minOffset, maxOffset, count } = queue
     if (!begin(result, request.queueOffset, minOffset, maxOffset) || count === 0) return
@@ -219,7 +219,7 @@ export class ResidentReader {
     return Math.min(localOffset, history.minOffsetOf(queue))
   }
 
-  /** @internal See `LocateMessage`. */
+  /** See `LocateMessage`. */
   locate(queue: ReadableQueue, queueOffset: number): number | undefined {
     if (this.isInHistory(queue, queueOffset)) return undefined
     return this.#ahead.locate(queue, queueOffset, this.unitsOffset)

@@ -73,7 +73,7 @@ export interface MessageStorePlace {
   readonly batchTopics?: readonly string[] | undefined
   /** @default the system's */
   readonly clock?: Clock | undefined
-  /** @internal See `CommitLogConfig`. @default a broker's */
+  /** See `CommitLogConfig`. @default a broker's */
   readonly appenderBytes?: number | undefined
 }
 
@@ -82,7 +82,6 @@ export interface PreparedStore {
   readonly layout: StoreLayout
   readonly lock: StoreLock
   readonly plan: RecoveryPlan
-  /** @internal */
   readonly names: TopicNames
 }
 
@@ -107,11 +106,9 @@ interface StoreStop {
 }
 
 export class MessageStore {
-  /** @internal The table that the store's reput has to write. */
+  /** The table that the store's reput has to write. */
   readonly builtCounts = new BuiltCounts()
-  /** @internal */
   readonly files: FileSystem
-  /** @internal */
   readonly topicNames: TopicNames
   readonly layout: StoreLayout
   readonly config: StoreConfig
@@ -303,7 +300,7 @@ export class MessageStore {
   }
 
   /**
-   * @internal The ids of a topic's queues that have had messages, from `firstId` on. Only the first
+   * The ids of a topic's queues that have had messages, from `firstId` on. Only the first
    * call for a topic reads the disk: later queues begin with a tail.
    * @throws {StoreError} when that fails
    */

@@ -323,7 +323,7 @@ export type StoreConfig = {
 } & {
   /** Whether the segment length was set explicitly. */
   readonly isSegmentBytesGiven: boolean
-  /** @internal Only a time that was set explicitly shortens the one that a tier has stored. */
+  /** Only a time that was set explicitly shortens the one that a tier has stored. */
   readonly givenTierTimes: readonly string[]
 }
 

@@ -97,7 +97,7 @@ export interface Registration {
 }
 
 /**
- * @internal Admits a member that has its id from an earlier controller, if this one does not know
+ * Admits a member that has its id from an earlier controller, if this one does not know
  * the group or has adopted it. After the election, its log must not be newer than the adopted one.
  */
 export function adoptMember(
@@ -125,7 +125,7 @@ function newerOf(left: FormerSet, right: FormerSet): FormerSet {
   return { ...left, set: [...new Set([...left.set, ...right.set])] }
 }
 
-/** @internal Whether the group comes from an earlier controller, and has had no master here. */
+/** Whether the group comes from an earlier controller, and has had no master here. */
 export function isAdopting({ adopted, epoch }: GroupState): boolean {
   return adopted !== undefined && epoch === 0
 }

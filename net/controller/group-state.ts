@@ -23,13 +23,13 @@ export interface GroupState {
   readonly set: readonly number[]
   /** Raised with every change of `set`, and with every epoch. */
   readonly setEpoch: number
-  /** @internal The last epoch in which a removal filled `set` with brokers that may lag. */
+  /** The last epoch in which a removal filled `set` with brokers that may lag. */
   readonly forcedEpoch?: number | undefined
-  /** @internal The newest set that members have brought from an earlier controller. */
+  /** The newest set that members have brought from an earlier controller. */
   readonly adopted?: FormerSet | undefined
   /** Copies that an acknowledged message must have (`minInSyncReplicas`). */
   readonly min: number
-  /** @internal Whether three brokers have been in sync together, and the group still has three. */
+  /** Whether three brokers have been in sync together, and the group still has three. */
   readonly hasHadThree?: boolean | undefined
   /** The id for the next new broker. */
   readonly next: number
@@ -37,10 +37,9 @@ export interface GroupState {
   readonly brokers: ReadonlyMap<number, GroupMember>
 }
 
-/** @internal The last in-sync set that a member has heard of. Empty if it has no record of it. */
+/** The last in-sync set that a member has heard of. Empty if it has no record of it. */
 export type FormerSet = Pick<GroupState, 'epoch' | 'set' | 'setEpoch'>
 
-/** @internal */
 export const FormerSet: JsonShape<FormerSet> = object({
   epoch: int32,
   set: list(int64),
@@ -77,13 +76,13 @@ export const FIRST_BROKER_ID = 1
 /** A group of this size can lose a broker, and still keep two copies. */
 const REDUNDANT_COUNT = 3
 
-/** @internal The default of `minInSyncReplicas`. */
+/** The default of `minInSyncReplicas`. */
 export function defaultMinOf(state: Partial<GroupState> & Pick<GroupState, 'set'>): number {
   const { hasHadThree, set } = state
   return hasHadThree === true || set.length >= REDUNDANT_COUNT ? REDUNDANT_COUNT - 1 : 1
 }
 
-/** @internal A changed state that keeps {@link defaultMinOf}, unless brokers were removed. */
+/** A changed state that keeps {@link defaultMinOf}, unless brokers were removed. */
 export function withDefaultMin(before: GroupState | undefined, after: GroupState): GroupState {
   if (after === before) return after
   const { hasHadThree: _, ...rest } = after

@@ -8,7 +8,7 @@ import { type LogEpochs, sharedEnd } from './log-epochs.ts'
 
 /** The part of a group's state that its brokers are told. */
 export interface GroupNews extends Pick<GroupState, 'epoch' | 'master' | 'set' | 'setEpoch'> {
-  /** @internal See `defaultMinOf`. Not every controller tells it, nor every response. */
+  /** See `defaultMinOf`. Not every controller tells it, nor every response. */
   readonly defaultMin?: number | undefined
 }
 

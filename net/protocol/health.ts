@@ -72,19 +72,19 @@ export function passing(name: string, predicate: string): HealthCheck {
   return { name, isHealthy: true, isReady: true, needsRestart: false, code: '', text: predicate }
 }
 
-/** @internal A failure with the impact that {@link HEALTH_CODES} gives its code. */
+/** A failure with the impact that {@link HEALTH_CODES} gives its code. */
 export function failing(name: string, code: HealthCode, predicate: string): HealthCheck {
   const { impact } = HEALTH_CODES[code]
   const probes = { isReady: impact === 'none', needsRestart: impact === 'fatal' }
   return { name, isHealthy: false, ...probes, code, text: predicate }
 }
 
-/** @internal The mild form of a failure, in spite of which the server does its work. */
+/** The mild form of a failure, in spite of which the server does its work. */
 export function degraded(name: string, code: HealthCode, predicate: string): HealthCheck {
   return { ...failing(name, code, predicate), isReady: true }
 }
 
-/** @internal A failure with the code of an error, which may have no row of its own. */
+/** A failure with the code of an error, which may have no row of its own. */
 export function failingWith(
   name: 'store' | 'tier',
   code: StoreErrorCode,
@@ -103,7 +103,6 @@ const DEAD_AFTER_MS = 15_000
 /**
  * Only a failing one, for threads that serve the last report of an event loop.
  * @param silentMs since that loop was last heard
- * @internal
  */
 export function stallChecks(silentMs: number): HealthCheck[] {
   if (silentMs < UNREADY_AFTER_MS) return []

@@ -59,7 +59,7 @@ export function isSignedWith(request: Signed, secretKey: string): boolean {
   return matches(request.extFields.get(SIGNATURE) ?? '', signatureOf(request, secretKey))
 }
 
-/** @internal Signs with further passwords. Call it before {@link signRequest}. */
+/** Signs with further passwords. Call it before {@link signRequest}. */
 export function addSignatures(request: Signed, secretKeys: readonly string[]): void {
   if (secretKeys.length === 0) return
   const bare = { ...request, extFields: withoutSignature(request.extFields) }
@@ -67,7 +67,7 @@ export function addSignatures(request: Signed, secretKeys: readonly string[]): v
   request.extFields.set(MORE_SIGNATURES, signatures.join(','))
 }
 
-/** @internal As {@link isSignedWith}, but those of {@link addSignatures} count too. */
+/** As {@link isSignedWith}, but those of {@link addSignatures} count too. */
 export function hasSignatureOf(request: Signed, secretKey: string): boolean {
   if (request.extFields.has(SIGNATURE) && isSignedWith(request, secretKey)) return true
   const more = request.extFields.get(MORE_SIGNATURES)

@@ -101,7 +101,7 @@ export const DeleteSubscriptionGroupRequestHeader = {
   cleanOffset: withDefault('boolean', false),
 } as const
 
-/** @internal Java: DeleteSubscriptionGroupListRequestBody. */
+/** Java: DeleteSubscriptionGroupListRequestBody. */
 export const DeletedGroups = object({ groupNameList: list(text), cleanOffset: boolean })
 
 /** Java: GetSubscriptionGroupConfigRequestHeader. */

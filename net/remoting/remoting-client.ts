@@ -111,7 +111,6 @@ export class RemotingClient extends Lifecycle {
     await this.#group.destroyAll(reason)
   }
 
-  /** @internal */
   protected override interrupt(reason: Error): void {
     // A close in progress waits for the connections: without them it ends too.
     void this.#group.destroyAll(reason)

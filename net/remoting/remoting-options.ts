@@ -75,11 +75,11 @@ export interface RemotingServerOptions extends ConnectionOptions {
   readonly tls?: ServerTls | undefined
   /** Takes over the clients that speak HTTP/2, plain or by TLS. @default they are disconnected */
   readonly onHttp2?: Http2Handler | undefined
-  /** @internal The present addresses and networks that may send a PROXY header. @default none */
+  /** The present addresses and networks that may send a PROXY header. @default none */
   readonly proxyHosts?: (() => readonly string[]) | undefined
-  /** @internal Has the receive buffer, and runs the ticks. @default each read is handled at once */
+  /** Has the receive buffer, and runs the ticks. @default each read is handled at once */
   readonly transport?: Transport | undefined
-  /** @internal Takes sockets to network threads. @default all stay on the event loop */
+  /** Takes sockets to network threads. @default all stay on the event loop */
   readonly threads?: SocketMover | undefined
 }
 

@@ -130,7 +130,6 @@ export class RemotingServer extends Lifecycle {
     await closed
   }
 
-  /** @internal */
   protected override interrupt(reason: Error): void {
     // A close in progress waits for the connections: without them it ends too.
     void this.#group.destroyAll(reason)

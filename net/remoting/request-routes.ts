@@ -21,12 +21,12 @@ export const HELD: unique symbol = Symbol('held')
 export interface HoldingHandler {
   (request: RemotingCommand, connection: Connection): ReturnType<RequestHandler> | typeof HELD
   /**
-   * @internal The body is not copied for it, and is valid only during the call. A held request
+   * The body is not copied for it, and is valid only during the call. A held request
    * would be copied again for each retry.
    * @default false
    */
   readonly borrowsBody?: boolean | undefined
-  /** @internal Gets a request before its turn, see {@link Connection.previewHeld}. */
+  /** Gets a request before its turn, see {@link Connection.previewHeld}. */
   readonly preview?: ((request: RemotingCommand, connection: Connection) => void) | undefined
 }
 
@@ -62,7 +62,7 @@ export interface RequestRoutes {
   route(code: number): HoldingHandler | undefined
   readonly hot?: HotHandler
   readonly burst?: BurstHandler
-  /** @internal Requests that a server accepts beyond its connection limit. @default none */
+  /** Requests that a server accepts beyond its connection limit. @default none */
   readonly reservedCodes?: ReadonlySet<number>
   /** Name of the peer, to log beside its address. */
   nameOf?(connection: Connection): string | undefined

@@ -254,7 +254,6 @@ export class SocketConnection
     this.send(markOneway(request), true)
   }
 
-  /** @internal */
   get frameCount(): number {
     return this.#frameCount
   }
@@ -273,7 +272,6 @@ export class SocketConnection
     this.#resume(PAUSED_BY_HANDLER)
   }
 
-  /** @internal */
   previewHeld(): void {
     const { received, dispatcher } = this.#host
     let count = 0
@@ -298,7 +296,6 @@ export class SocketConnection
     this.#noteIdle()
   }
 
-  /** @internal */
   protected override interrupt(reason: Error): void {
     this.#endReason ??= reason
     this.#discarding = true

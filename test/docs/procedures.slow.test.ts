@@ -25,7 +25,8 @@ const NOT_RUN = {
   'benchmarking.md: Benchmarking': 'measures for minutes',
   'benchmarking.md: Compare two runs': 'needs two such measurements',
   'benchmarking.md: Single loads': 'measures at full load',
-  'deployment.md: Install': 'needs the registry; the pack suite and hosts/archive build and install',
+  'deployment.md: Install':
+    'needs the registry; the pack suite and hosts/archive build and install',
   'deployment.md: systemd': "changes the machine's users and services",
   'deployment.md: Docker': 'needs Docker',
   'deployment.md: Docker Compose': 'needs Docker; interop/compose runs the commands of the file',

@@ -9,7 +9,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { run } from '../../scripts/pack-try/child.ts'
 import { installPackage } from '../../scripts/pack-try/install-package.ts'
 import { temporaryFolder } from '../helpers/temporary-folder.ts'
-import { type Host, whyNot } from './host.ts'
+import type { Host } from './host.ts'
 import { type Guest, linuxGuest, whyNoGuest } from './linux-guest.ts'
 import { armHost, whyNoArm } from './other-platforms.ts'
 

@@ -175,7 +175,7 @@ test('repeats only the failed files and suites, until they pass', () => {
     'test:slow': { report: report([3, 0, 0], [4, 2, 0]), exitCode: 1 },
     'test:slow dist/test/1.test.js': { report: report([6, 0, 0]) },
     'pack --usual': { exitCode: 1 },
-    'pack': { exitCode: 1 },
+    pack: { exitCode: 1 },
   }
   runLanes(acts, 'tests', 'slow', 'pack')
   expect(runLanes(acts, '--failed').lines.at(-1)).toBe('6 passed, 1 failed, 0 skipped')
@@ -221,10 +221,7 @@ test('the image and .nvmrc have the version of Node that the package requires', 
 })
 
 test('says why the reference deployment cannot run', () => {
-  const { code, lines } = runLanes(
-    { 'reference': { print: 'no etcd', exitCode: 1 } },
-    'reference',
-  )
+  const { code, lines } = runLanes({ reference: { print: 'no etcd', exitCode: 1 } }, 'reference')
   expect([code, lines[0]]).toEqual([1, 'reference: CANNOT RUN, no etcd'])
 })
 

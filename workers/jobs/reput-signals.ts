@@ -32,7 +32,7 @@ const NO_LIMIT = Number.MAX_SAFE_INTEGER
  * That excludes messages that replicas have not confirmed, and with sync flush the unflushed ones.
  */
 export class ReputListener {
-  /** @internal Called when {@link limitOffset} has changed. */
+  /** Called when {@link limitOffset} has changed. */
   onLimit: (() => void) | undefined
   readonly #state: SharedState
   /** Whether a request is open. If so, the next write wakes the thread at once. */
@@ -60,23 +60,22 @@ export class ReputListener {
     return this.#confirmedOffset !== NO_LIMIT
   }
 
-  /** @internal Whether only the flushed log is built. */
+  /** Whether only the flushed log is built. */
   get awaitsFlush(): boolean {
     return this.#awaitsFlush
   }
 
-  /** @internal */
   set awaitsFlush(isOn: boolean) {
     this.#awaitsFlush = isOn
     this.#moveLimit()
   }
 
-  /** @internal No record beyond this physical offset may be delivered. It can exceed the log. */
+  /** No record beyond this physical offset may be delivered. It can exceed the log. */
   get limitOffset(): number {
     return this.#limitOffset
   }
 
-  /** @internal The end of the log, or of the part that may be built. */
+  /** The end of the log, or of the part that may be built. */
   get buildableOffset(): number {
     return this.#state.buildableOffset
   }
@@ -92,7 +91,7 @@ export class ReputListener {
     this.#moveLimit()
   }
 
-  /** @internal Call this when the flush thread has reported progress, or has failed. */
+  /** Call this when the flush thread has reported progress, or has failed. */
   onFlushed(): void {
     if (this.#awaitsFlush) this.#moveLimit()
   }

@@ -16,9 +16,9 @@ export interface TopicDeletionParts {
   readonly askReput: (message: ToReput) => void
   /** Queues are gone. Consumers may wait at offsets that they no longer have. */
   readonly onDeleted: () => void
-  /** @internal The deletions that a tier knows. */
+  /** The deletions that a tier knows. */
   readonly deletedOffsetOf: (topic: string) => number
-  /** @internal Drops the streams of deleted topics. */
+  /** Drops the streams of deleted topics. */
   readonly dropStreams: () => Promise<void> | undefined
 }
 
@@ -88,7 +88,7 @@ export class TopicDeletions {
     else this.#end(this.#restarts.shift(), [])
   }
 
-  /** @internal A later deletion of the same name stays. */
+  /** A later deletion of the same name stays. */
   forget(expired: readonly TopicDeletion[]): void {
     for (const { topic, untilOffset } of expired) {
       if (this.#untilOffsets.get(topic) === untilOffset) this.#untilOffsets.delete(topic)

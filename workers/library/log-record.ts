@@ -76,7 +76,6 @@ export class LazyRecord implements LogRecord {
   readonly queueOffset: number
   readonly physicalOffset: number
   readonly storeTimestampMs: number
-  /** @internal */
   readonly [ORIGIN]: LazyRecord = this
   readonly #bytes: Buffer
   readonly #start: number

@@ -64,7 +64,6 @@ export interface RemovalParts {
   readonly appender: LogAppender
   readonly source: StoreSource
   readonly positions: Positions
-  /** @internal */
   readonly logger: LimitedLogger
 }
 

@@ -29,7 +29,7 @@ export function isTransient(error: unknown): boolean {
 export class ReadRetryPolicy {
   /** Attempts that have failed. */
   failedCount = 0
-  /** @internal Durations of the reads that had to wait for the disk or the tier. */
+  /** Durations of the reads that had to wait for the disk or the tier. */
   readonly waitTimes = new TimeHistogram()
   readonly #log: LimitedLogger
   /** Each ends a pause. */

@@ -92,12 +92,12 @@ export interface QueueRequest extends GetRequest {
   readonly skipsHidden?: boolean | undefined
 }
 
-/** @internal See `ReputListener`. */
+/** See `ReputListener`. */
 interface ReadLimit {
   readonly limitOffset: number
 }
 
-/** @internal See `light-queues.ts`. */
+/** See `light-queues.ts`. */
 export interface LightSource {
   readonly isReady: boolean
   assertReady(): void
@@ -119,7 +119,7 @@ export class StoreReader {
   corruptCount = 0
   /** Applies to queues. Reads by physical offset return every record, as replicas need them. */
   expiry: QueueExpiry | undefined
-  /** @internal With it, the name of a light queue is a topic with one queue. */
+  /** With it, the name of a light queue is a topic with one queue. */
   light: LightSource | undefined
   readonly #store: MessageStore
   readonly #limit: ReadLimit | undefined

@@ -75,15 +75,10 @@ export interface RetentionParts {
     readonly reputOffset: number
     /** Requests a flush of the log up to here. */
     wantFlush(offset: number): void
-    /** @internal */
     readonly holds: Holds
-    /** @internal */
     readonly reads: StoreReader
-    /** @internal */
     readonly streams: StoreStreams | undefined
-    /** @internal */
     readonly tier: object | undefined
-    /** @internal */
     readonly progress: Pick<LogProgress, 'pause' | 'whenFlushed'>
   }
   readonly logger: Logger
@@ -132,11 +127,11 @@ interface Expiring {
 }
 
 export class RetentionLoop {
-  /** @internal The size of the log's disk; 0 before the first check. */
+  /** The size of the log's disk; 0 before the first check. */
   diskBytes = 0
-  /** @internal See {@link RetentionDecision.needsSpace}. */
+  /** See {@link RetentionDecision.needsSpace}. */
   needsSpace = false
-  /** @internal Set while the disk needs a segment for which a slave's master could answer. */
+  /** Set while the disk needs a segment for which a slave's master could answer. */
   wanted: WantedSegment | undefined
   readonly #parts: RetentionParts
   readonly #room: LogRoom
@@ -172,13 +167,13 @@ export class RetentionLoop {
     })
   }
 
-  /** @internal See {@link LogRoom.endOffset}. */
+  /** See {@link LogRoom.endOffset}. */
   get roomEndOffset(): number {
     return this.#room.endOffset
   }
 
   /**
-   * @internal {@link roomEndOffset}, if this store keeps room there for the release of holds. A
+   * {@link roomEndOffset}, if this store keeps room there for the release of holds. A
    * disk of very few segments cannot.
    */
   get keptEndOffset(): number | undefined {
@@ -190,27 +185,26 @@ export class RetentionLoop {
     return isKept && isLarge ? this.#room.endOffset : undefined
   }
 
-  /** @internal See {@link SlaveNeeds.endOffset}. */
+  /** See {@link SlaveNeeds.endOffset}. */
   get slavesEndOffset(): number {
     return this.#slaves.endOffset
   }
 
-  /** @internal See {@link SlaveNeeds.isUnknown}. */
+  /** See {@link SlaveNeeds.isUnknown}. */
   get isSlavesRoomUnknown(): boolean {
     return this.#slaves.isUnknown
   }
 
-  /** @internal See {@link LogRoom.isShortForSlaves}. */
+  /** See {@link LogRoom.isShortForSlaves}. */
   get isShortForSlaves(): boolean {
     return this.#room.isShortForSlaves
   }
 
-  /** @internal Slaves need nothing before this physical offset for this store's consumers. */
+  /** Slaves need nothing before this physical offset for this store's consumers. */
   get releasedOffset(): number {
     return Math.max(this.#grantedOffset, this.#parts.store.log.segments.startOffset)
   }
 
-  /** @internal */
   serveSlaves(needs: SlaveNeeds): void {
     const { endOffset, isUnknown, shortage, wanted } = this.#slaves
     const { appendedOffset, segments } = this.#parts.store.log
@@ -264,7 +258,7 @@ export class RetentionLoop {
     if (logStartOffset > 0) this.#parts.askReput({ kind: 'trim', logStartOffset })
   }
 
-  /** @internal Adds to a shortage of space why retention does not end it. */
+  /** Adds to a shortage of space why retention does not end it. */
   explain(shortage: StoreError): StoreError {
     return this.#room.explain(shortage)
   }

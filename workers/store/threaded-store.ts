@@ -73,19 +73,18 @@ export class ThreadedStore extends Lifecycle {
   /** Can limit what is built, and so what consumers get. */
   readonly building: ReputListener
   readonly deletions: TopicDeletions
-  /** @internal Everybody who may need a segment that is due for deletion. */
+  /** Everybody who may need a segment that is due for deletion. */
   readonly holds = new Holds()
-  /** @internal The one way to read. */
+  /** The one way to read. */
   readonly reads: StoreReader
-  /** @internal */
   readonly cuts: LiveCuts
-  /** @internal Set while the store opens, if it has one. */
+  /** Set while the store opens, if it has one. */
   tier: StoreTier | undefined
-  /** @internal Undefined while the store has never had any, see {@link useStreams}. */
+  /** Undefined while the store has never had any, see {@link useStreams}. */
   streams: StoreStreams | undefined
-  /** @internal See {@link openLightQueues}. */
+  /** See {@link openLightQueues}. */
   light: LightQueues | undefined
-  /** @internal Has the appended messages written in this tick. A broker does that in its own. */
+  /** Has the appended messages written in this tick. A broker does that in its own. */
   scheduleWrite = (): void => {
     this.#commitImmediate ??= setImmediate(() => this.#commitStaged())
   }
@@ -256,7 +255,6 @@ export class ThreadedStore extends Lifecycle {
     return this.#store.lastRecordOffset
   }
 
-  /** @internal */
   get topicNames(): MessageStore['topicNames'] {
     return this.#store.topicNames
   }
@@ -274,12 +272,11 @@ export class ThreadedStore extends Lifecycle {
     return this.#state.flushedOffset
   }
 
-  /** @internal See `ReadFailures`. */
+  /** See `ReadFailures`. */
   get corruptAtMs(): number {
     return this.#store.failures.corruptAtMs
   }
 
-  /** @internal */
   get flushTimes(): TimeHistogram {
     return this.#state.flushTimes
   }
@@ -298,12 +295,12 @@ export class ThreadedStore extends Lifecycle {
     return this.#threads.isFlushAlive
   }
 
-  /** @internal Why the store is unfit for a master: appends fail, or a flush is overdue. */
+  /** Why the store is unfit for a master: appends fail, or a flush is overdue. */
   get obstacle(): StoreError | undefined {
     return this.log.obstacle ?? this.#stalls.obstacle
   }
 
-  /** @internal See {@link DiskStalls.isOverdue}. */
+  /** See {@link DiskStalls.isOverdue}. */
   get isFlushOverdue(): boolean {
     return this.#stalls.isOverdue
   }
@@ -312,13 +309,13 @@ export class ThreadedStore extends Lifecycle {
     this.#threads.unref()
   }
 
-  /** @internal The named streams. Their first use loads them, beginning with `table` if given. */
+  /** The named streams. Their first use loads them, beginning with `table` if given. */
   useStreams(table?: SavedTable): StoreStreams {
     this.streams ??= new StoreStreams(this, this.#listeners, this.#threads, this.#logger, table)
     return this.streams
   }
 
-  /** @internal Makes the streams readable as light queues. @throws why they cannot be loaded */
+  /** Makes the streams readable as light queues. @throws why they cannot be loaded */
   async openLightQueues(): Promise<LightQueues> {
     const light = new LightQueues(this)
     await light.streams.whenReady()
@@ -326,7 +323,7 @@ export class ThreadedStore extends Lifecycle {
     return light
   }
 
-  /** @internal A light queue can be read like a topic, but has no {@link tail} and no files. */
+  /** A light queue can be read like a topic, but has no {@link tail} and no files. */
   isLight(topic: string): boolean {
     return this.reads.isLight(topic)
   }
@@ -384,33 +381,29 @@ export class ThreadedStore extends Lifecycle {
     return this.tail(topic, queueId).nextQueueOffset
   }
 
-  /** @internal See {@link MessageStore.usedQueueIds}. */
+  /** See {@link MessageStore.usedQueueIds}. */
   usedQueueIds(topic: string, firstId: number): number[] {
     return this.isLight(topic) ? [] : this.#store.usedQueueIds(topic, firstId)
   }
 
-  /** @internal */
   storeTimeOf(queue: QueueKey, queueOffset: number): Promise<number | undefined> {
     return storeTimeOf(this, queue, queueOffset)
   }
 
-  /** @internal */
   offsetAtTime(queue: QueueKey, timestampMs: number, boundary: TimeBoundary): Promise<number> {
     return offsetAtTime(this, queue, timestampMs, boundary)
   }
 
-  /** @internal */
   unitPage(topic: string, queueId: number): UnitPage {
     return new UnitPage(this, () => this.queue(topic, queueId))
   }
 
-  /** @internal */
   storedTopicsSync(): string[] {
     const roots = [this.layout.consumeQueue, this.layout.batchConsumeQueue]
     return [...new Set(roots.flatMap((root) => listTopics(this.#store.files, root)))]
   }
 
-  /** @internal The files of a queue that is in use may not be built yet. */
+  /** The files of a queue that is in use may not be built yet. */
   storedQueuesSync(): QueueKey[] {
     return [...this.tails, ...listConsumeQueues(this.#store.files, queuesPlace(this))]
   }
@@ -436,7 +429,7 @@ export class ThreadedStore extends Lifecycle {
     if (!this.keepsBatches(tail.topic)) tail.follow()
   }
 
-  /** @internal Like {@link follow}, for a queue of any kind. */
+  /** Like {@link follow}, for a queue of any kind. */
   followQueue(topic: string, queueId: number): QueueTail | undefined {
     if (this.isLight(topic)) return undefined
     const tail = this.tail(topic, queueId)
@@ -467,7 +460,7 @@ export class ThreadedStore extends Lifecycle {
   }
 
   /**
-   * @internal From now on, the flush thread allocates the log's next pages of the page cache.
+   * From now on, the flush thread allocates the log's next pages of the page cache.
    * Writes then take less time, and all threads up to a tenth more: it is for spare cores.
    */
   preparePages(isOn: boolean): void {

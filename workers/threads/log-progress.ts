@@ -14,7 +14,6 @@ export interface ProgressSource {
   readonly reputOffset: number
   readonly isFlushing: boolean
   readonly isBuilding: boolean
-  /** @internal */
   readonly building: { readonly awaitsFlush: boolean }
   wantFlush(offset: number): void
   wantReput(seenOffset: number): boolean
@@ -30,7 +29,7 @@ export interface ProgressSource {
  */
 export class LogProgress implements StoreListener {
   /**
-   * @internal Why queues and index are not being built for now. A shortage, such as a full disk,
+   * Why queues and index are not being built for now. A shortage, such as a full disk,
    * can last for any time. Background work waits through it; a request or a call fails instead.
    */
   pause: StoreError | undefined
@@ -77,14 +76,14 @@ export class LogProgress implements StoreListener {
     return built
   }
 
-  /** @internal Like {@link whenBuilt}. @throws also {@link pause} */
+  /** Like {@link whenBuilt}. @throws also {@link pause} */
   whenBuiltSoon(offset: number): Promise<void> {
     if (this.#store.reputOffset >= offset) return Promise.resolve()
     return this.unlessPaused(() => this.whenBuilt(offset))
   }
 
   /**
-   * @internal Waits for work that needs the reput thread. Work that has begun continues after a
+   * Waits for work that needs the reput thread. Work that has begun continues after a
    * pause. @throws {StoreError} {@link pause}
    */
   unlessPaused(work: () => Promise<void>): Promise<void> {
@@ -97,7 +96,7 @@ export class LogProgress implements StoreListener {
     return promise
   }
 
-  /** @internal @param reason undefined when building continues */
+  /** @param reason undefined when building continues */
   notePause(reason: Reason | undefined): void {
     const error = reason && new StoreError(reason.code, reason.message)
     this.pause = error

@@ -95,9 +95,9 @@ export type FromWorker =
       /** The segment of the request. */
       readonly startOffset: number
       readonly oldestModifiedMs: number
-      /** @internal The store time of the record after that segment, if there is one. */
+      /** The store time of the record after that segment, if there is one. */
       readonly oldestEndedMs?: number | undefined
-      /** @internal During a shortage, a folder with parts of the log that were cut off. */
+      /** During a shortage, a folder with parts of the log that were cut off. */
       readonly folderOfCuts?: string | undefined
       /** Space of the log folder with the most room, and of the queues' folder. */
       readonly space: DiskSpace

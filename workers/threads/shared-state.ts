@@ -81,7 +81,7 @@ interface RecoveredOffsets {
 
 export class SharedState {
   readonly buffer: SharedArrayBuffer
-  /** @internal Durations of the log's syncs. The flush worker records them. */
+  /** Durations of the log's syncs. The flush worker records them. */
   readonly flushTimes: TimeHistogram
   readonly #offsets: BigInt64Array
   readonly #words: Int32Array
@@ -119,7 +119,7 @@ export class SharedState {
     return this.#offset(Offsets.FLUSHED_TIMESTAMP)
   }
 
-  /** @internal How long the present flush has waited for the disk; 0 without one. */
+  /** How long the present flush has waited for the disk; 0 without one. */
   get flushingMs(): number {
     const beganNs = Atomics.load(this.#offsets, Offsets.FLUSH_BEGAN)
     return beganNs === 0n ? 0 : Number(hrtime.bigint() - beganNs) / NS_PER_MS
@@ -146,17 +146,15 @@ export class SharedState {
     return Atomics.load(this.#words, Words.REPUT_WANTED)
   }
 
-  /** @internal */
   get writtenCount(): number {
     return this.#offset(Offsets.WRITTEN_COUNT)
   }
 
-  /** @internal */
   get preparesPages(): boolean {
     return Atomics.load(this.#words, Words.PREPARES_PAGES) === 1
   }
 
-  /** @internal For the event loop. */
+  /** For the event loop. */
   preparePages(isOn: boolean): void {
     Atomics.store(this.#words, Words.PREPARES_PAGES, Number(isOn))
   }
@@ -195,13 +193,13 @@ export class SharedState {
     if (this.writtenCount >= this.#offset(Offsets.AWAITED_COUNT)) this.wake('FLUSH')
   }
 
-  /** @internal For the event loop, between {@link publishWritten} and {@link wantFlush}. */
+  /** For the event loop, between {@link publishWritten} and {@link wantFlush}. */
   addWritten(messageCount: number): void {
     Atomics.add(this.#offsets, Offsets.WRITTEN_COUNT, BigInt(messageCount))
   }
 
   /**
-   * @internal For the flush worker: sleeps until {@link writtenCount} has reached `count`, for at
+   * For the flush worker: sleeps until {@link writtenCount} has reached `count`, for at
    * most `timeoutMs`. Requests for a flush do not wake it earlier.
    */
   awaitCount(count: number, timeoutMs: number): void {
@@ -234,7 +232,7 @@ export class SharedState {
     this.wake('FLUSH')
   }
 
-  /** @internal For the flush worker, around the calls that may wait for the disk. */
+  /** For the flush worker, around the calls that may wait for the disk. */
   setFlushing(isFlushing: boolean): void {
     Atomics.store(this.#offsets, Offsets.FLUSH_BEGAN, isFlushing ? hrtime.bigint() : 0n)
   }

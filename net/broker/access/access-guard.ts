@@ -202,7 +202,7 @@ export class AccessGuard {
     return this.#rejectionOf(identity, request.code, permission, needs, connection)
   }
 
-  /** @internal Why a name server should reject a request; undefined if its user may make it. */
+  /** Why a name server should reject a request; undefined if its user may make it. */
   nameServerRejection({ request, sourceHost }: PermissionQuery): string | undefined {
     const source = { remoteHost: sourceHost }
     const claim = {
@@ -280,7 +280,6 @@ export class AccessGuard {
   /**
    * A subject whose policies name source addresses.
    * @param userName undefined for any user
-   * @internal
    */
   subjectWithSources(userName: string | undefined): string | undefined {
     const { tables } = this.#parts

@@ -34,7 +34,6 @@ export interface AccessUser {
   /**
    * New for a new user, password or status, even if they equal earlier ones, so that sessions end
    * with them. Users from settings, imports and earlier releases have none.
-   * @internal
    */
   readonly credentialsId?: string | undefined
 }
@@ -72,7 +71,6 @@ export const SavedAccess: JsonShape<SavedAccess> = object<SavedAccess>({
 type AccessListener = (userName: string) => void
 
 export class AccessTables {
-  /** @internal */
   readonly path: string
   readonly #users = new Map<string, AccessUser>()
   /** By subject, such as `User:alice`. */

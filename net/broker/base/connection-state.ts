@@ -5,7 +5,6 @@ import type { Peer } from '../../remoting/peer.ts'
 export interface Signer {
   readonly name: string
   readonly password: string
-  /** @internal */
   readonly credentialsId?: string | undefined
 }
 

@@ -277,7 +277,7 @@ export function permissionFor(code: number): Permission {
   return (PERMISSIONS as Readonly<Record<number, Permission>>)[code] ?? 'super'
 }
 
-/** @internal What a request needs that changes a name server. */
+/** What a request needs that changes a name server. */
 export function nameServerPermissionFor(code: number): Permission {
   switch (code) {
     case RequestCode.DELETE_TOPIC_IN_NAMESRV:

@@ -73,7 +73,7 @@ export class EpochFile {
     this.#prepared = text
   }
 
-  /** @internal Makes the {@link begin} of a prepared epoch durable. */
+  /** Makes the {@link begin} of a prepared epoch durable. */
   sync(): Promise<void> {
     return syncStoreName(this.#path)
   }

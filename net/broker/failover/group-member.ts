@@ -74,11 +74,11 @@ export interface MemberLog {
   readonly isMasterHeard: boolean
   /** Bytes of the log from which queues, index and timer are yet to be built. */
   readonly backlogBytes?: number
-  /** @internal Whether it acknowledges only flushed messages. */
+  /** Whether it acknowledges only flushed messages. */
   readonly isFlushSync?: boolean
-  /** @internal Whether its store could take the messages of a master. */
+  /** Whether its store could take the messages of a master. */
   readonly canWrite?: boolean
-  /** @internal See `Slaves.sendProgress`. */
+  /** See `Slaves.sendProgress`. */
   readonly sendProgress?: () => ((slaveId: number) => boolean) | undefined
 }
 
@@ -88,9 +88,9 @@ export class GroupMember extends Lifecycle implements ElectedGroup {
   readonly confirmed: ConfirmedMark
   /** Number of elections that this broker has heard of. The loss of a master is not one. */
   electionCount = 0
-  /** @internal The last epoch in which this process was the master. */
+  /** The last epoch in which this process was the master. */
   lastLedEpoch: number | undefined
-  /** @internal Whether the broker stops, as opposed to opening again in another role. */
+  /** Whether the broker stops, as opposed to opening again in another role. */
   isStopping = false
   /** The notice of a controller that there is a new master. */
   readonly routes: readonly Route[]
@@ -98,7 +98,7 @@ export class GroupMember extends Lifecycle implements ElectedGroup {
   onChange: (before: GroupView, after: GroupView) => void = () => undefined
   /** The open broker; undefined while it cannot become master. */
   log: MemberLog | undefined
-  /** @internal Replaced by that of the open broker, which has the present passwords. */
+  /** Replaced by that of the open broker, which has the present passwords. */
   sign: RequestSigner | undefined
   readonly #config: BrokerConfig
   readonly #logger: Logger
@@ -185,7 +185,7 @@ export class GroupMember extends Lifecycle implements ElectedGroup {
     return this.#view
   }
 
-  /** @internal The fewest brokers that must have a message before it is acknowledged. */
+  /** The fewest brokers that must have a message before it is acknowledged. */
   get inSyncMin(): number {
     const { minInSyncReplicas, origins } = this.#config
     const isChosen = 'minInSyncReplicas' in origins.given
@@ -198,7 +198,7 @@ export class GroupMember extends Lifecycle implements ElectedGroup {
   }
 
   /**
-   * @internal Whether the next master would learn of a delivery or an acknowledgement. One that
+   * Whether the next master would learn of a delivery or an acknowledgement. One that
    * cannot write may try to hand over for long, and its consumers go on meanwhile.
    */
   get isTakingProgress(): boolean {
@@ -309,7 +309,7 @@ export class GroupMember extends Lifecycle implements ElectedGroup {
     if (this.status === 'open') this.#log.warn('refresh', why)
   }
 
-  /** @internal Only a failing one. The group works without a controller, until its master fails. */
+  /** Only a failing one. The group works without a controller, until its master fails. */
   healthChecks(): HealthCheck[] {
     const { count, why } = this.#failedRefreshes
     if (count < FAILED_REFRESHES_MAX) return []

@@ -52,7 +52,7 @@ export interface PullKind {
 }
 
 export interface MovablePull extends ConsumerPosition, PullKind {
-  /** @internal The offset before a filter has passed over messages. */
+  /** The offset before a filter has passed over messages. */
   readonly askedOffset: number
   /** Makes it a pull from another offset. */
   moveTo(offset: number): void
@@ -69,9 +69,7 @@ export class ConsumerOffsets implements ReplicatedTable {
   readonly popped = new PopTable()
   /** The queues of the members of broadcasting groups, by `topic@group@client`. */
   readonly members = new PopTable()
-  /** @internal */
   readonly plain: OffsetTable
-  /** @internal */
   readonly light: LightOffsets
   /** Called for each commit that changes an offset. */
   onCommit: ((key: string, queueId: number, offset: number) => void) | undefined

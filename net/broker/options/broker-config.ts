@@ -147,7 +147,7 @@ function gatherOverrides(values: Values, { overrides = [] }: BrokerConfigSources
 }
 
 /**
- * @internal Adds a line of a file to `values`, and returns its warning.
+ * Adds a line of a file to `values`, and returns its warning.
  * @throws {BrokerOptionError} `BROKER_OPTION_INVALID`
  */
 export function gatherLine(

@@ -23,7 +23,7 @@ export interface BrokerOptions extends DescribedBrokerOptions {
   readonly origins?: SettingOrigins | undefined
 }
 
-/** @internal Where the settings come from. It travels with them, as to shards. */
+/** Where the settings come from. It travels with them, as to shards. */
 export interface SettingOrigins {
   readonly given: GivenSources
   /** The given lines that turn a protection off, such as `aclEnable=false`. */

@@ -30,7 +30,7 @@ export interface LogRange {
   readonly endOffset: number
 }
 
-/** @internal The master is older than the request. */
+/** The master is older than the request. */
 export class UnknownRequest extends ReplicationError {}
 
 /** The master of a slave: where it is, and what it answers. */

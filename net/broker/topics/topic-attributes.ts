@@ -64,7 +64,7 @@ function missingFor(attribute: string, { enableLmq }: Features): string | undefi
   return lacksLite ? 'message.type LITE needs enableLmq=true' : UNSUPPORTED.get(attribute)
 }
 
-/** @internal Why this broker cannot serve a topic of RocketMQ; undefined if it can. */
+/** Why this broker cannot serve a topic of RocketMQ; undefined if it can. */
 export function missingFeatureOf(
   { attributes }: Pick<TopicConfig, 'attributes'>,
   config: Features,

@@ -335,7 +335,7 @@ export class TopicConfigs implements Capability {
   }
 
   /**
-   * @internal The queue for a message that has waited for this one. If the topic has given it up
+   * The queue for a message that has waited for this one. If the topic has given it up
    * meanwhile, or is about to, that is one of those that stay.
    */
   queueIdFor(name: string, queueId: number): number {

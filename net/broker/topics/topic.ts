@@ -10,9 +10,9 @@ export class Topic {
   config: TopicConfig
   /** Number of the change of the table that created the topic; 0 for one that was loaded. */
   madeByChange = 0
-  /** @internal `readQueueNums` before the last change; 0 without one. */
+  /** `readQueueNums` before the last change; 0 without one. */
   formerReadQueueNums = 0
-  /** @internal The same for {@link queueCount}. */
+  /** The same for {@link queueCount}. */
   formerQueueCount = 0
 
   constructor(config: TopicConfig) {
@@ -31,7 +31,7 @@ export class Topic {
     return queueId >= 0 && queueId < this.queueCount
   }
 
-  /** @internal Takes these settings, and remembers the queue counts that they replace. */
+  /** Takes these settings, and remembers the queue counts that they replace. */
   change(config: TopicConfig): void {
     this.formerReadQueueNums = this.config.readQueueNums
     this.formerQueueCount = this.queueCount
@@ -39,7 +39,7 @@ export class Topic {
   }
 
   /**
-   * @internal The queue for a message that is meant for this one. A retry goes to a queue that its
+   * The queue for a message that is meant for this one. A retry goes to a queue that its
    * group reads, whatever the group's `retryQueueNums` and the topic's `writeQueueNums` are.
    */
   queueIdFor(queueId: number): number {

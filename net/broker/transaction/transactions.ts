@@ -243,7 +243,7 @@ export class Transactions implements Capability {
   }
 
   /**
-   * @internal Writes the decisions in the form that RocketMQ 4 reads, for a rollback. Slaves must
+   * Writes the decisions in the form that RocketMQ 4 reads, for a rollback. Slaves must
    * still copy the log: one that is promoted without these records would reject this broker.
    */
   async prepareStop(): Promise<void> {

@@ -55,7 +55,7 @@ export class AdminCalls {
     return this.#instance.allNameServers()
   }
 
-  /** @internal Logs the warning of a server, if there is one. */
+  /** Logs the warning of a server, if there is one. */
   warn(server: BrokerTarget, warning: string | undefined): void {
     if (warning !== undefined) this.#instance.config.logger.warn(`${addressOf(server)}: ${warning}`)
   }

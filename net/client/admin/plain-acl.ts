@@ -90,7 +90,7 @@ export async function readPlainAcl(files: readonly PlainAclFile[]): Promise<Plai
   return { accounts: [...accounts.values()], losses }
 }
 
-/** @internal The addresses from which RocketMQ 4 admits clients without an account. */
+/** The addresses from which RocketMQ 4 admits clients without an account. */
 export async function openAddressesIn(file: PlainAclFile): Promise<string[]> {
   const key = 'globalWhiteRemoteAddresses'
   return listOf(file, key, (await fieldsIn(file))[key]).map(text)

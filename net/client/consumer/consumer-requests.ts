@@ -27,7 +27,7 @@ import { threadDumpOf } from './thread-dump.ts'
 export interface RequestedConsumer extends ConsumerState {
   /** Called when a broker says that the members of the group have changed. */
   membersChanged(connection: Connection): void
-  /** @internal Called when a name server says that a route has changed. */
+  /** Called when a name server says that a route has changed. */
   routesChanged(): void
   /** Called when a broker says that another member has taken a lite topic. */
   evicted(liteTopic: string, brokerName?: string): void
@@ -41,7 +41,7 @@ export interface ConsumerRequestsOptions extends ConsumerProfile {
     record: Buffer,
     brokerName: string,
   ) => Promise<ConsumeMessageDirectlyResult | undefined>
-  /** @internal The calls of the listener in progress, for a consumer that has one. */
+  /** The calls of the listener in progress, for a consumer that has one. */
   readonly listenerCalls?: () => readonly ListenerCall[]
 }
 

@@ -212,7 +212,6 @@ export class GroupMember extends Lifecycle implements RequestedConsumer {
     this.instance.events.emit('onEvicted', this.#options.pop!.lite.onEvicted, liteTopic)
   }
 
-  /** @internal */
   routesChanged(): void {
     this.instance.refreshRoutesSoon()
   }

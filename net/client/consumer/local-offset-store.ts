@@ -40,7 +40,6 @@ export function defaultOffsetFolder(): string {
  * one as `.bak`. RocketMQ: `LocalFileOffsetStore`.
  */
 export class LocalOffsetStore implements OffsetStore {
-  /** @internal */
   readonly retries: BroadcastRetries
   readonly #path: string
   readonly #log: ClientLog

@@ -11,7 +11,7 @@ export interface QueueOffset {
 export interface OffsetStore {
   /** The offsets in memory. */
   readonly known: readonly QueueOffset[]
-  /** @internal Of a broadcasting consumer. */
+  /** Of a broadcasting consumer. */
   readonly retries?: BroadcastRetries
   /** Reads the offset file, if any. @throws {ClientError} `CLIENT_OFFSET_FILE_UNREADABLE` */
   load(): Promise<void>

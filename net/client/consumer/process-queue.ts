@@ -99,17 +99,16 @@ export class ProcessQueue {
     return this.#offsets[this.#first] ?? this.#nextOffset
   }
 
-  /** @internal The start of the next pull. */
+  /** The start of the next pull. */
   get nextOffset(): number {
     return this.#nextOffset
   }
 
-  /** @internal */
   get waitingOffsets(): number[] {
     return this.#offsets.filter((_, index) => this.#sizes[index] !== DONE)
   }
 
-  /** @internal Messages that wait for their retry must not stop the others. */
+  /** Messages that wait for their retry must not stop the others. */
   countPaused(change: number): void {
     this.#pausedCount += change
     if (this.#room !== undefined && this.#isBelowLimits()) this.#room.resolve()

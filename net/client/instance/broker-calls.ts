@@ -59,17 +59,17 @@ export class BrokerCalls {
     return open.map(([address]) => address)
   }
 
-  /** @internal Whether a call to `address` takes its place in the connection before it returns. */
+  /** Whether a call to `address` takes its place in the connection before it returns. */
   isConnected(address: string): boolean {
     return this.#registeredConnection(address) !== undefined
   }
 
-  /** @internal Whether any request waits for room in its connection. */
+  /** Whether any request waits for room in its connection. */
   get isAnyCrowded(): boolean {
     return !this.#lines.isEmpty
   }
 
-  /** @internal Whether a request to `address` would wait for room in its connection. */
+  /** Whether a request to `address` would wait for room in its connection. */
   isCrowded(address: string): boolean {
     const connection = this.#registeredConnection(address)
     return connection !== undefined && this.#lines.mustWait(connection)

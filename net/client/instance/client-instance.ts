@@ -41,7 +41,7 @@ export interface ClientRole {
   readonly joinsAllBrokers?: boolean
   /** Whether closing abandons pending requests, such as long polls. @default false */
   readonly abandonsRequests?: boolean
-  /** @internal Whether it uses routes only to find brokers. @default false */
+  /** Whether it uses routes only to find brokers. @default false */
   readonly acceptsStaticTopics?: boolean
   /** Consumer groups with their current subscriptions. @default none */
   consumers?(): readonly ConsumerData[]
@@ -51,7 +51,7 @@ export interface ClientRole {
   onMasterLost?(brokerName: string): void
   /** Called when a broker has a master again, or another one. */
   onNewMaster?(brokerName: string): void
-  /** @internal Awaited by a close after it has left its groups, before the connections end. */
+  /** Awaited by a close after it has left its groups, before the connections end. */
   onLeft?(): Promise<void>
   /** The handler for requests of brokers with this code. Others get REQUEST_CODE_NOT_SUPPORTED. */
   handlerOf?(code: number): RequestHandler | undefined
@@ -79,7 +79,6 @@ export class ClientInstance extends Lifecycle {
   readonly routes: RouteCache
   readonly brokers: BrokerCalls
   readonly masterSearch: MasterSearch
-  /** @internal */
   readonly events: ClientEvents
   readonly #role: ClientRole
   readonly #remoting: RemotingClient

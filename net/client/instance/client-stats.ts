@@ -38,7 +38,6 @@ export interface DurationStats {
 
 const BOUNDS_MS = [1, 2.5, 5, 10, 25, 50, 100, 250, 500, 1e3, 2.5e3, 5e3, 1e4, 6e4, Infinity]
 
-/** @internal */
 export class ClientCounters {
   succeededCount = 0
   failedCount = 0

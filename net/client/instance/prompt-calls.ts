@@ -22,7 +22,7 @@ const IDLE_COUNT = 20
 export abstract class PromptCall implements ResponseWaiter {
   /** Undefined until the call is made. */
   traffic: Traffic | undefined
-  /** @internal Whether a connection has taken the request, so that it may reach the broker. */
+  /** Whether a connection has taken the request, so that it may reach the broker. */
   isWritten = false
 
   resolve(response: ReceivedCommand): void {

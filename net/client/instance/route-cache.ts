@@ -8,7 +8,7 @@ export interface TopicRoute {
   readonly readQueues: readonly MessageQueue[]
   /** Whether the topic does not exist yet. Each broker creates it with the first message. */
   readonly isTemplate: boolean
-  /** @internal Whether an administrator has listed its writable queues. */
+  /** Whether an administrator has listed its writable queues. */
   readonly isListed: boolean
 }
 
@@ -167,7 +167,6 @@ export class RouteCache {
     return data?.brokerDatas.flatMap(({ brokerName }) => this.#addressesOf(brokerName)) ?? []
   }
 
-  /** @internal */
   clustersOf(topic: string): readonly string[] {
     return [...new Set(this.#entries.get(topic)?.data.brokerDatas.map(({ cluster }) => cluster))]
   }

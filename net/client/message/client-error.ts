@@ -113,7 +113,7 @@ export class ClientError extends AgenaError<ClientErrorCode> {
   }
 }
 
-/** @internal The error for a send of which an attempt may have stored the message. */
+/** The error for a send of which an attempt may have stored the message. */
 export function perhapsStored(error: ClientError): ClientError {
   if (error.mayBeStored) return error
   // Several sends may fail with the same error.
@@ -122,7 +122,7 @@ export function perhapsStored(error: ClientError): ClientError {
   return new ClientError(code, message, { brokersTried, cause, mayBeStored: true, responseCode })
 }
 
-/** @internal The error for a message that is stored with another status than `SEND_OK`. */
+/** The error for a message that is stored with another status than `SEND_OK`. */
 export function notDurable(result: SendResult): ClientError {
   const { queue, status } = result
   const [lack, remedy] =

@@ -68,7 +68,7 @@ export class PemFiles {
     return this.#loaded.validities
   }
 
-  /** @internal Whether the own certificate is for this name or IP address. */
+  /** Whether the own certificate is for this name or IP address. */
   covers(host: string): boolean {
     const { certificate } = this.#loaded
     // A certificate cannot have the zone of an IPv6 address.
