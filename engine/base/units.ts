@@ -9,16 +9,6 @@ export const MINUTE_MS = 60_000
 export const HOUR_MS = 3_600_000
 export const DAY_MS = 86_400_000
 
-/** The units of durations in settings and arguments. */
-export const MS_PER_UNIT: Readonly<Record<string, number>> = {
-  ms: 1,
-  s: SECOND_MS,
-  m: MINUTE_MS,
-  h: HOUR_MS,
-  d: DAY_MS,
-  w: 7 * DAY_MS,
-}
-
 export const US_PER_MS = 1000
 export const NS_PER_MS = 1_000_000
 
@@ -47,17 +37,4 @@ export function alignUp(value: number, unit: number): number {
 export function alignDown(value: number, unit: number): number {
   // The operator % is slow for doubles, such as addresses and the positions from another thread.
   return Math.trunc(value / unit) * unit
-}
-
-const SIZE_UNITS = [
-  [1024 * GIB, 'TiB'],
-  [GIB, 'GiB'],
-  [MIB, 'MiB'],
-  [KIB, 'KiB'],
-] as const
-
-/** Formats a size as in `1.5 GiB`. */
-export function byteText(bytes: number): string {
-  const [size, name] = SIZE_UNITS.find(([least]) => bytes >= least) ?? [1, 'B']
-  return size === 1 ? `${Math.max(0, bytes)} B` : `${(bytes / size).toFixed(1)} ${name}`
 }

@@ -5,7 +5,7 @@
  */
 import { assert } from '../base/assert.ts'
 import { StoreError } from '../base/errors.ts'
-import { MS_PER_UNIT } from '../base/units.ts'
+import { MS_PER_UNIT } from '../base/written-units.ts'
 
 export const DELAY_LEVELS_DEFAULT = '1s 5s 10s 30s 1m 2m 3m 4m 5m 6m 7m 8m 9m 10m 20m 30m 1h 2h'
 

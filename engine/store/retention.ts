@@ -16,7 +16,8 @@
  * `diskFreeBytesEnough` suspends the percentages.
  */
 import { StoreError } from '../base/errors.ts'
-import { byteText, HOUR_MS, MINUTE_MS } from '../base/units.ts'
+import { HOUR_MS, MINUTE_MS } from '../base/units.ts'
+import { byteText } from '../base/written-units.ts'
 import { type DiskSpace, diskUsedPercent } from '../file/disk-space.ts'
 import { parseHoursOfDay } from './hours-of-day.ts'
 import type { LogFolderState } from './new-segment-folder.ts'

@@ -1,7 +1,8 @@
 /** Parsers of command line arguments. The error for an invalid one says what is allowed. */
 import { domainToASCII } from 'node:url'
 import { InvalidArgumentError } from 'commander'
-import { GIB, KIB, MIB, MS_PER_UNIT } from '../../engine/base/units.ts'
+import { GIB, KIB, MIB } from '../../engine/base/units.ts'
+import { MS_PER_UNIT } from '../../engine/base/written-units.ts'
 import { parseListener } from '../protocol/advertised-address.ts'
 import { parseAddress } from '../remoting/address.ts'
 import { isAddressServer } from '../remoting/address-server.ts'

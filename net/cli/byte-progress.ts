@@ -1,5 +1,6 @@
 import { performance } from '../../engine/base/real-timers.ts'
-import { byteText, MIB, SECOND_MS } from '../../engine/base/units.ts'
+import { MIB, SECOND_MS } from '../../engine/base/units.ts'
+import { byteText } from '../../engine/base/written-units.ts'
 
 /** Shows on standard error how many of the bytes to read are done. */
 export interface ByteProgress {

@@ -1,6 +1,6 @@
 /** Parses times that people type. */
 import { systemClock } from '../../engine/base/real-timers.ts'
-import { MS_PER_UNIT } from '../../engine/base/units.ts'
+import { MS_PER_UNIT } from '../../engine/base/written-units.ts'
 
 const AGO = /^-?((?:\d+(?:\.\d+)?(?:ms|[smhdw]))+)(?: ago)?$/
 const PART = /([\d.]+)(ms|[smhdw])/g

@@ -3,7 +3,7 @@
  * it for tiered storage, as a number of hours, and takes 0 and -1 for none. Units are Agena's.
  */
 
-import { MS_PER_UNIT } from '../../engine/base/units.ts'
+import { MS_PER_UNIT } from '../../engine/base/written-units.ts'
 import type { TopicConfig } from './topic-config.ts'
 
 export const RESERVE_TIME = 'reserve.time'

@@ -1,6 +1,6 @@
 /**
  * The source of all seeds, and of all choices between expensive variations. They are fixed, so the
- * same code gets the same tests. `npm run suite -- explore` tries others by setting `AGENA_ROTATION`.
+ * same code gets the same tests. The suite `explore` tries others by setting `AGENA_ROTATION`.
  */
 import { isLong } from './crash-lane.ts'
 

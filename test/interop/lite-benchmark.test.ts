@@ -1,4 +1,4 @@
-/** Goal: the load of `npm run bench -- lite`, which checks its deliveries, also runs on RocketMQ. */
+/** Goal: the load of `bench/lite.ts`, which checks its deliveries, also runs on RocketMQ. */
 import { execFile } from 'node:child_process'
 import { join } from 'node:path'
 import { promisify } from 'node:util'

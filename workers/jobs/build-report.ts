@@ -2,7 +2,8 @@
 import type { LifecycleStatus } from '../../engine/base/lifecycle.ts'
 import type { Logger } from '../../engine/base/logger.ts'
 import { clearInterval, performance, setInterval } from '../../engine/base/real-timers.ts'
-import { byteText, MIB, SECOND_MS } from '../../engine/base/units.ts'
+import { MIB, SECOND_MS } from '../../engine/base/units.ts'
+import { byteText } from '../../engine/base/written-units.ts'
 
 /** Smaller parts are rebuilt too quickly for a report. */
 const REPORTED_BYTES_MIN = 256 * MIB

@@ -7,7 +7,7 @@ import { LimitedLogger } from '../../../engine/base/limited-logger.ts'
 import type { Logger } from '../../../engine/base/logger.ts'
 import { performance } from '../../../engine/base/real-timers.ts'
 import { SerialTasks } from '../../../engine/base/serial-tasks.ts'
-import { byteText } from '../../../engine/base/units.ts'
+import { byteText } from '../../../engine/base/written-units.ts'
 import { messagesIn } from '../../../engine/format/stored-message.ts'
 import {
   type DeletionCause,

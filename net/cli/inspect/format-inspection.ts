@@ -1,5 +1,5 @@
 import Table from 'cli-table3'
-import { byteText } from '../../../engine/base/units.ts'
+import { byteText } from '../../../engine/base/written-units.ts'
 import { labelledLines } from '../output-width.ts'
 import type { LockHolder } from './lock-holder.ts'
 import type { StoreInspection } from './store-inspection.ts'

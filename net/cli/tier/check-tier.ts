@@ -1,6 +1,6 @@
 /** `agena store tier verify`. */
 import process from 'node:process'
-import { byteText } from '../../../engine/base/units.ts'
+import { byteText } from '../../../engine/base/written-units.ts'
 import { verifyTier } from '../../../workers/tier/verify-tier.ts'
 import { EXIT_FAILURE } from '../exit-codes.ts'
 import { reportFailure } from '../failure.ts'

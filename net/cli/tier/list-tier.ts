@@ -1,6 +1,7 @@
 /** `agena store tier list`. It reads only one manifest. */
 
-import { byteText, HOUR_MS } from '../../../engine/base/units.ts'
+import { HOUR_MS } from '../../../engine/base/units.ts'
+import { byteText } from '../../../engine/base/written-units.ts'
 import {
   endOf,
   type LogPiece,
