@@ -270,8 +270,10 @@ export {
   type DeletionCause,
   describeHold,
   type Holder,
+  KEPT_SEGMENTS,
   type Occasion,
   type Question,
+  roomSegmentsOf,
   type SegmentRange,
 } from '../retention/holds.ts'
 export type { OnExpiring, TopicExpiry } from '../retention/topic-expiry.ts'

@@ -6,11 +6,12 @@ import { PropertyName } from '../../../engine/format/message-const.ts'
 import { decodeProperties, encodeProperties } from '../../../engine/format/properties-codec.ts'
 import { type RecordSource, recordBytes } from '../../../engine/format/record-encoder.ts'
 import { BLANK_RECORD_BYTES, PROPERTIES_MAX_BYTES } from '../../../engine/format/record-format.ts'
-import { KEPT_SEGMENTS, roomSegmentsOf } from '../../../workers/retention/holds.ts'
 import {
   AppendOutcome,
+  KEPT_SEGMENTS,
   type Log,
   type QueueTail,
+  roomSegmentsOf,
   type Store,
 } from '../../../workers/store/store.ts'
 import { type Appender, appendDispatched } from './light-dispatch.ts'

@@ -14,9 +14,20 @@
 import { ROOM_SEGMENTS_MAX } from '../../../workers/retention/holds.ts'
 import type { ThreadedStore } from '../../../workers/store/threaded-store.ts'
 import type { MasterRoom, SlaveRoom } from '../../protocol/table-sync.ts'
-import type { Copies, CopyRule } from './copy-rule.ts'
 
 type RoomStore = Pick<ThreadedStore, 'log' | 'retention'>
+
+interface Reporter {
+  /** Undefined once it is closed. */
+  readonly connection: unknown
+  readonly room?: SlaveRoom | undefined
+}
+
+/** The members of a `CopyRule` that tell which slaves a master needs. */
+interface NeedRule<Copies> {
+  absentIds(copies: Copies): readonly number[]
+  needsOneOf(slaveIds: readonly number[], copies: Copies): boolean
+}
 
 export function slaveRoomOf({ log, retention }: RoomStore): SlaveRoom {
   const { obstacle } = log
@@ -40,7 +51,11 @@ export function hasMoreRoom({ log, retention }: RoomStore, room: SlaveRoom | und
 }
 
 /** Tells the master's retention what the connected slaves have reported. */
-export function serveSlaves({ retention }: RoomStore, rule: CopyRule, copies: Copies): void {
+export function serveSlaves<Copies extends { tableReplicas: ReadonlyMap<number, Reporter> }>(
+  { retention }: RoomStore,
+  rule: NeedRule<Copies>,
+  copies: Copies,
+): void {
   const { tableReplicas } = copies
   const rooms = [...tableReplicas].flatMap(([id, { connection, room }]) =>
     connection === undefined || room === undefined ? [] : [{ id, ...room }],

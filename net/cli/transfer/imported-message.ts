@@ -89,8 +89,8 @@ function takeField(
   throw invalid(`${name} is ${given}, but properties.${key} is ${stored}: delete one of them`)
 }
 
-function wordsOf(text: string): string[] {
-  return text.split(KEY_SEPARATOR).filter((word) => word !== '')
+function wordsOf(words: string): string[] {
+  return words.split(KEY_SEPARATOR).filter((word) => word !== '')
 }
 
 /** @throws {TransferError} `TRANSFER_LINE_INVALID` */
