@@ -10,6 +10,7 @@ import { createResponse } from '../../../../net/remoting/remoting-command.ts'
 import { FakeCluster, storedAnswer } from '../../../helpers/fake-cluster.ts'
 
 const LETTER = {
+  topic: '%DLQ%audit',
   body: Buffer.from('hello'),
   flag: 0,
   messageId: 'AB',
