@@ -187,6 +187,29 @@ test('resend reaches a popping group without a route for its retries', async () 
   expect(await list()).toEqual([])
 })
 
+test('a letter that was popped again goes to its topic, not to that of its retries', async () => {
+  const nameServers = [running.server.nameServerAddress]
+  await using producer = await Producer.start({ nameServers, group: 'poppers' })
+  await producer.send({ topic: 'Popped', body: 'poison' })
+  {
+    await using _consumer = await PushConsumer.start({
+      nameServers,
+      group: 'popping',
+      requestMode: 'pop',
+      consumeFrom: 'first',
+      reconsumeTimesMax: 1,
+      subscriptions: { Popped: '*' },
+      onMessage: async (_, context) => {
+        context.delayLevel = 1
+        return 'later'
+      },
+    })
+    await expect.poll(() => running.server.broker.store.maxQueueOffset('%DLQ%popping', 0)).toBe(1)
+  }
+  const sent = await callAgena(['dlq', 'resend', 'popping', ...names, '--all', '--to-topic'])
+  expect(linesOf(sent.stdout).map((line) => line.split(' ')[1])).toEqual(['Popped'])
+})
+
 test('resend fails for a group that polls, whether it runs or not', async () => {
   const dlq = (...words: string[]) => callAgena(['dlq', ...words, 'polling', ...names])
   const resend = () => dlq('resend', '--all')
