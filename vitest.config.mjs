@@ -33,7 +33,7 @@ const CHEAP_COLLECTIONS = [
 /** Small files with long tests. Without the times of an earlier run, small files start last. */
 const STARTING_FIRST = [
   /interop\/(conformance\/|grpc\/|our-client\/|acting|pop-store|store-exch)/,
-  /crash\/(cluster\/(whole-cluster|single-broker)|faults\/sweep)/,
+  /crash\/(cluster\/(whole-cluster|single-broker|small-disks)|faults\/sweep)/,
 ]
 
 class LongFilesFirst extends BaseSequencer {

@@ -180,8 +180,8 @@ test("moved letters expire with their topic's reserve.time, and are counted", as
 })
 
 test('a kill between the copies and their entry doubles no letter', async () => {
-  await using running = await PopBroker.start({ store: STORE })
   using killed = temporaryFolder('letters')
+  await using running = await PopBroker.start({ store: STORE })
   const letters = new Letters(running.ask)
   await letters.add(['a', 'b'])
   await filled(running)

@@ -10,6 +10,7 @@ import { describe, expect, test } from 'vitest'
 import { messagesIn } from '../../../../engine/format/stored-message.ts'
 import { RequestCode } from '../../../../net/protocol/request-code.ts'
 import { AHEAD_MS, approach } from '../../../helpers/due-times.ts'
+import { unlessGate } from '../../../helpers/rotation.ts'
 import { pullFields, RunningStandalone, sendFields } from '../../../helpers/running-standalone.ts'
 import { SmallDisk } from '../../../helpers/small-disk.ts'
 import { TestClock } from '../../../helpers/test-clock.ts'
@@ -115,12 +116,16 @@ async function campaign(megabytes: number, laterMs: (number: number) => number) 
   return { ...parts, consume, whenAccepting, [Symbol.asyncDispose]: close }
 }
 
+type Order = [name: string, megabytes: number, laterMs: (number: number) => number]
+
 describe.skipIf(disk === undefined)('a disk that scheduled messages have filled', () => {
-  test.each([
-    ['in the order of the log', 32, (number: number) => number],
-    ['in no order', 32, (number: number) => (number * 769) % 2000],
+  test.each<Order>([
     ['in reverse order', 8, (number: number) => 2000 - number],
-    ['on a disk of eight segments', 8, (number: number) => (number * 769) % 2000],
+    ...unlessGate<Order>(
+      ['in the order of the log', 32, (number: number) => number],
+      ['in no order', 32, (number: number) => (number * 769) % 2000],
+      ['on a disk of eight segments', 8, (number: number) => (number * 769) % 2000],
+    ),
   ])(
     'drains when they are due %s',
     async (_, megabytes, laterMs) => {

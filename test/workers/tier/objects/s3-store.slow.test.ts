@@ -4,7 +4,6 @@ import { once } from 'node:events'
 import { createServer } from 'node:http'
 import { type AddressInfo, connect } from 'node:net'
 import process from 'node:process'
-import { pipeline } from 'node:stream'
 import { promisify } from 'node:util'
 import {
   afterAll,
@@ -66,7 +65,11 @@ async function startTunnel(port: number): Promise<{ host: string; targets: Set<s
     }
     targets.add(url)
     client.write('HTTP/1.1 200 OK\r\n\r\n')
-    pipeline(client, connect(port, '127.0.0.1'), client, () => client.destroy())
+    // A server may close with its response. A reset would take that from the client.
+    const upstream = connect(port, '127.0.0.1').on('error', () => client.end())
+    client.pipe(upstream).pipe(client)
+    upstream.on('close', () => client.resume())
+    client.on('close', () => upstream.destroy())
   })
   await once(tunnel.listen(0, '127.0.0.1'), 'listening')
   onTestFinished(() => void tunnel.close())
