@@ -152,11 +152,13 @@ test.skipIf(MISSING !== '')(
       using _faults = stage(running, disk.path)
       const dead = { group: STANDING, offset: 0, delayLevel: -1, originTopic: TOPIC }
       await running.ask(RequestCode.CONSUMER_SEND_MSG_BACK, dead)
-      // It still stores the sends that come.
-      await running.server.configure({ brokerPermission: 4 })
       // On a busy machine, a scrape that times out may also fire BrokerDown.
-      const isStaged = (name: string) => name !== 'BrokerDown'
-      await expect.poll(async () => (await namesOfFired()).filter(isStaged), WAIT).toEqual(STAGED)
+      const staged = async () => (await namesOfFired()).filter((name) => name !== 'BrokerDown')
+      const ofSends = STAGED.filter((name) => name !== 'BrokerNotReady')
+      await expect.poll(staged, WAIT).toEqual(expect.arrayContaining(ofSends))
+      // This comes last, since it rejects the sends.
+      await running.server.configure({ brokerPermission: 4 })
+      await expect.poll(staged, WAIT).toEqual(STAGED)
     }
     await expect.poll(firing, WAIT).not.toContain('BrokerDown')
     await running.server.close()
