@@ -4,6 +4,7 @@ import { once } from 'node:events'
 import { createServer } from 'node:http'
 import { type AddressInfo, connect } from 'node:net'
 import process from 'node:process'
+import { pipeline } from 'node:stream'
 import { promisify } from 'node:util'
 import {
   afterAll,
@@ -65,11 +66,7 @@ async function startTunnel(port: number): Promise<{ host: string; targets: Set<s
     }
     targets.add(url)
     client.write('HTTP/1.1 200 OK\r\n\r\n')
-    // A server may close with its response. A reset would take that from the client.
-    const upstream = connect(port, '127.0.0.1').on('error', () => client.end())
-    client.pipe(upstream).pipe(client)
-    upstream.on('close', () => client.resume())
-    client.on('close', () => upstream.destroy())
+    pipeline(client, connect(port, '127.0.0.1'), client, () => client.destroy())
   })
   await once(tunnel.listen(0, '127.0.0.1'), 'listening')
   onTestFinished(() => void tunnel.close())
@@ -222,7 +219,8 @@ describe.skipIf(S3_MISSING !== '')(`S3${S3_MISSING}`, () => {
       console.log(got.equals(sent) && (await store.get('k')).bytes.length)`
     const tunnel = await startTunnel(Number(new URL(secure.endpoint).port))
     const run = async (endpoint: string, user = 'me:p%40ss'): Promise<number> => {
-      const words = storeProgram(secure.access('p', endpoint), code)
+      // Uploads have longer than reads, in which a busy machine may not open a second tunnel.
+      const words = storeProgram(secure.access('p', endpoint), code, { retryMs: 10_000 })
       const env = { NODE_EXTRA_CA_CERTS: issuer.caPath, HTTPS_PROXY: `${user}@${tunnel.host}` }
       return Number((await promisify(execFile)(process.execPath, words, { env })).stdout)
     }
