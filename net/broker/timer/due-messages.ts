@@ -92,6 +92,12 @@ export class DueMessages implements DeliverySource {
     return this.#isBlocked
   }
 
+  /** Another segment is held, whose messages may use the room that was kept. */
+  retry(): void {
+    this.#isBlocked = false
+    this.wake()
+  }
+
   /** There are new messages, which may be due before all others. */
   wake(): void {
     if (!this.#isClosed && !this.#records.isWaiting) this.#parts.scheduler.schedule(this)

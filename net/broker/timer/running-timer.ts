@@ -77,6 +77,7 @@ export class RunningTimer {
   /** The progress when the last slot was passed. It is published by the next save. */
   #passed: { readonly progress: TimerProgress; readonly changeCount: number } | undefined
   #publishedChange = 0
+  #heldEndOffset = 0
   /** What was saved last, to save only changes. */
   #saved = { changeCount: 0, movedOffset: 0, logOffset: 0 }
   #saveCount: number
@@ -184,6 +185,9 @@ export class RunningTimer {
     if (this.#scanning !== undefined) return true
     // Only a master that tells when it has moved them is waited for.
     if (this.#due === undefined && this.#resumption?.commitLogOffset === undefined) return false
+    // Otherwise the next message would be moved before its delivery, again and again.
+    if (endOffset !== this.#heldEndOffset) this.#due?.retry()
+    this.#heldEndOffset = endOffset
     if (!this.moved.clear(endOffset)) return this.moved.holdReason ?? true
     return this.#saved.movedOffset < endOffset
   }
